@@ -12,7 +12,7 @@ import json
 import math
 import re
 from collections.abc import Mapping
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from typing import Any
 
 from messaging.admin import formats
@@ -22,6 +22,7 @@ from messaging.admin.positions import moment
 from messaging.errors import MessagingError
 from messaging.registry.wire import WireError, id_of
 from messaging.texts.documents import load_json
+from messaging.texts.numbers import exact_number
 from messaging.texts.text import LimitError
 
 _PARTS = [
@@ -102,7 +103,7 @@ def indented(content: object, most: int) -> str:
 
 def parse_json(text: str | bytes) -> Any:
     """Parses JSON without rounding numbers; raises a ValueError."""
-    return load_json(text, parse_float=_number)
+    return load_json(text, parse_float=exact_number)
 
 
 def _timestamp(text: str) -> int:
@@ -206,15 +207,6 @@ def _header(name: str, value: bytes | None) -> dict[str, Any]:
 def _rounded(text: str) -> int:
     number = int(text)
     return number if abs(number) <= MOST_EXACT else int(float(text))
-
-
-def _number(text: str) -> float | Decimal:
-    """Return a float if that is exact, otherwise a Decimal."""
-    number = float(text)
-    try:
-        return number if math.isinf(number) or Decimal(repr(number)) == Decimal(text) else Decimal(text)
-    except InvalidOperation:
-        raise ValueError("the exponent of a number is too large") from None
 
 
 def _plain(value: bytes | Decimal) -> str | float:

@@ -5,6 +5,7 @@ import re
 import struct
 from collections.abc import Callable, Mapping
 from datetime import datetime, time
+from decimal import Decimal
 from enum import IntEnum
 from typing import Any
 
@@ -40,7 +41,7 @@ class Fit(IntEnum):
     EQUAL = 2
     """A value changes its type and stays equal: 5 becomes 5.0, "12.34" a decimal."""
     ANY = 3
-    """A value changes: 21.5 becomes 21, "007" becomes 7.0."""
+    """A value changes: a time is cut to its unit, "007" becomes 7.0."""
 
 
 def python_type(type_: Mapping[str, Any]) -> type:
@@ -62,11 +63,12 @@ def fit_of(type_: Mapping[str, Any]) -> Callable[[Any], Fit]:
             return _fit_of_time(value, logical)
         if isinstance(value, exact):
             return Fit.EQUAL if kind == "float" and _is_rounded(value) else Fit.COMPLETE
-        if kind in {"int", "long"} and isinstance(value, float | str):
-            is_equal = value.is_integer() if isinstance(value, float) else bool(_CLEARLY_A_TIME.match(value))
+        if kind in {"int", "long"} and isinstance(value, float | Decimal | str):
+            is_equal = bool(_CLEARLY_A_TIME.match(value)) if isinstance(value, str) else _is_whole(value)
             return Fit.EQUAL if is_equal else Fit.ANY
         if kind in _EXACT_UP_TO:
             is_equal = isinstance(value, int) and abs(value) <= _EXACT_UP_TO[kind]
+            is_equal |= kind == "double" and isinstance(value, Decimal)  # a timestamp would cut it
             is_named = isinstance(value, str) and value in {"NaN", "Infinity", "-Infinity"}
             return Fit.EQUAL if is_equal or is_named else Fit.ANY
         return Fit.EQUAL
@@ -80,6 +82,14 @@ def _fit_of_time(value: datetime | time, logical: str) -> Fit:
     if isinstance(value, datetime) and logical.startswith("local") == bool(value.tzinfo):
         return Fit.ANY  # it would lose its time zone, or get one
     return Fit.EQUAL if logical.endswith("nanos") else Fit.COMPLETE
+
+
+def _is_whole(value: float | Decimal) -> bool:
+    return (
+        value.is_integer()
+        if isinstance(value, float)
+        else value.is_finite() and value == value.to_integral_value()
+    )
 
 
 def _is_rounded(value: Any) -> bool:

@@ -5,12 +5,12 @@ import math
 import operator
 import re
 import struct
-import warnings
 from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any
 
-from messaging.avro.logical import logical_type
+from messaging.avro.logical import family, logical_type, unit_of
+from messaging.texts.numbers import EXACT_BELOW, LongNumber, is_lost_in_double
 
 type Encode = Callable[[bytearray, Any], None]
 """Appends a value to the data."""
@@ -18,18 +18,13 @@ type Encode = Callable[[bytearray, Any], None]
 NAMED = ("record", "enum", "fixed")
 INSIDE = {"array": "items", "map": "values"}
 NUMBER = re.compile(r"[+-]?\d+(\.\d+)?([eE][+-]?\d+)?", re.ASCII)
+_INTEGER = re.compile(r"[+-]?\d+", re.ASCII)
 _DIGITS = bytes.maketrans(bytes(range(10)), b"0123456789")
 _ONE_BYTE = 64
 """Smaller lengths take one byte, and are written without a call."""
 _LONGEST_SHOWN = 100
-_FRACTION = (
-    "a field for integers got a number with a fraction, which is cut off. "
-    "For milliseconds use time.time_ns() // 1_000_000 instead of time.time() * 1000"
-)
-
-
-class FractionWarning(UserWarning):
-    """A number lost its fraction in an integer field; it is refused where warnings are errors."""
+_EARLIEST_NS = 10**17
+"""March 1973. A smaller number with a fraction is no time in its field's unit: it may be seconds."""
 
 
 class MisfitError(ValueError):
@@ -44,14 +39,18 @@ class MisfitError(ValueError):
         return [(f"{path}.{inner}" if inner else str(path), problem) for inner, problem in self.faults]
 
 
-def misfit(value: Any, type_: Any) -> MisfitError:
+def misfit(value: Any, type_: Any, advice: str = "") -> MisfitError:
     """The error for a value of the wrong type."""
     try:
-        text = json.dumps(value, default=str, ensure_ascii=False)[:_LONGEST_SHOWN]
+        text = (
+            str(value)
+            if isinstance(value, LongNumber)
+            else json.dumps(value, default=str, ensure_ascii=False)
+        )[:_LONGEST_SHOWN]
     except (TypeError, ValueError):  # keys that are no text, or a number with thousands of digits
         text = f"of the type {type(value).__name__}"
     shown = text.encode(errors="backslashreplace").decode()  # lone surrogates cannot be printed
-    return MisfitError(("", f"is {shown}, and takes {type_description(type_)}"))
+    return MisfitError(("", f"is {shown}, and takes {type_description(type_)}{advice}"))
 
 
 def type_description(type_: Any) -> str:
@@ -113,15 +112,22 @@ def constant(type_: Mapping[str, Any]) -> Encode:
 
 
 def integer(type_: Mapping[str, Any]) -> Encode:
-    """Encodes int and long."""
+    """Encodes int and long. Fractions are refused, but a timestamp is cut to its unit, like a datetime."""
     end = 2**31 if type_["type"] == "int" else 2**63
+    earliest = _EARLIEST_NS // unit_of(type_) if family(type_).endswith("timestamp") else end
 
     def encode(out: bytearray, value: Any) -> None:
         if type(value) is not int:
             try:
-                value = _truncated(value) if isinstance(value, float) else operator.index(value)
-            except (TypeError, ValueError, OverflowError, FractionWarning):
+                value = (
+                    _whole(value, earliest, end)
+                    if isinstance(value, float | Decimal)
+                    else operator.index(value)
+                )
+            except TypeError:
                 raise misfit(value, type_) from None
+            except ValueError as reason:
+                raise misfit(value, type_, f": {reason}") from None
         if not -end <= value < end:
             raise misfit(value, type_)
         write_integer(out, value)
@@ -129,10 +135,21 @@ def integer(type_: Mapping[str, Any]) -> Encode:
     return encode
 
 
-def _truncated(value: float) -> int:
-    if not value.is_integer():
-        warnings.warn(_FRACTION, FractionWarning, stacklevel=2)
-    return int(value)
+def _whole(value: float | Decimal, earliest_time: int, end: int) -> int:
+    """Raises a TypeError for a number out of range, and a ValueError that says why another one is refused."""
+    if (
+        not (math.isfinite(value) if isinstance(value, float) else value.is_finite())
+        or not -end <= value < end
+    ):
+        raise TypeError
+    whole = math.floor(value)
+    if value >= earliest_time:
+        return whole
+    if whole != value:
+        raise ValueError("round it, or use a type with fractions")
+    if isinstance(value, float) and abs(value) >= EXACT_BELOW:
+        raise ValueError("from 2^53 on, a number with a point or an exponent may have been rounded")
+    return whole
 
 
 def floating(type_: Mapping[str, Any]) -> Encode:
@@ -149,7 +166,9 @@ def floating(type_: Mapping[str, Any]) -> Encode:
 
 
 def _as_float(value: Any) -> Any:
-    """Raises an OverflowError for a finite number that would become infinite."""
+    """Raises an OverflowError for a finite number that would become infinite, or another integer."""
+    if is_lost_in_double(Decimal(value) if isinstance(value, str) and _INTEGER.fullmatch(value) else value):
+        raise OverflowError
     number = float(value) if isinstance(value, str | Decimal) else value
     if isinstance(value, str | Decimal) and math.isinf(number) and "inf" not in str(value).lower():
         raise OverflowError
@@ -211,7 +230,7 @@ def decimal(type_: Mapping[str, Any]) -> Encode:
     def encode(out: bytearray, value: Any) -> None:
         if not isinstance(value, bytes | bytearray):
             try:
-                number = _unscaled(_exact(value), type_["precision"], type_.get("scale", 0))
+                number = _stored(value, type_["precision"], type_.get("scale", 0))
             except (ValueError, ArithmeticError):
                 raise misfit(value, type_) from None
             size = fixed or (number if number >= 0 else ~number).bit_length() // 8 + 1
@@ -221,9 +240,18 @@ def decimal(type_: Mapping[str, Any]) -> Encode:
     return encode
 
 
+def _stored(value: Any, precision: int, scale: int) -> int:
+    try:
+        return _unscaled(_exact(value), precision, scale)
+    except ValueError:
+        if isinstance(value, LongNumber) and value.is_printed_double:
+            return _unscaled(_exact(float(value)), precision, scale)
+        raise
+
+
 def _exact(value: Any) -> Decimal:
     """A number as people write it; for a float, the shortest text with the same value."""
-    if isinstance(value, float):
+    if isinstance(value, float) and abs(value) < EXACT_BELOW:
         return Decimal(float.__repr__(value))
     if isinstance(value, Decimal) or (isinstance(value, int) and not isinstance(value, bool)):
         return Decimal(value)

@@ -14,8 +14,10 @@ const EXACT = 0;
 const COMPLETED = 1;
 /** Text or a number for a decimal. */
 const CONVERTED = 2;
-/** A number that a float rounds, a Date that is more precise than its type. */
+/** A number that a float rounds, a time that is more precise than its type. */
 const ROUNDED = 3;
+/** March 1973. A smaller number with a fraction is no time in its field's unit: it may be seconds. */
+const EARLIEST_NS = 10n ** 17n;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 class Writing extends Output {
@@ -208,11 +210,17 @@ function withLogical(type: Type, encodeStored: Encode): Encode {
   if (logical.kind === "decimal") {
     const size = type.kind === "fixed" ? type.size : undefined;
     return (out, value) => {
-      const isNumber = out.leeway >= CONVERTED && ["string", "number", "bigint"].includes(typeof value);
+      // From 2^53 on, a number may have been rounded.
+      const isExact = typeof value === "number" ? Math.abs(value) <= Number.MAX_SAFE_INTEGER : ["string", "bigint"].includes(typeof value);
+      const isNumber = out.leeway >= CONVERTED && isExact;
       encodeStored(out, (isNumber && storedDecimal(String(value), logical.precision, logical.scale, size)) || value);
     };
   }
+  const earliest = logical.kind === "timestamp" ? Number(EARLIEST_NS / logical.nanoseconds) : Infinity;
   return (out, value) => {
+    if (typeof value === "number" && !Number.isSafeInteger(value) && value >= earliest && value < 2 ** 63 && out.leeway >= ROUNDED) {
+      return encodeStored(out, BigInt(Math.floor(value)));
+    }
     if (!types.isDate(value) || Number.isNaN(value.getTime())) return encodeStored(out, value);
     const [stored, isExact] = storedTime(logical, value);
     const fits = (isExact || out.leeway >= ROUNDED) && BigInt.asIntN(64, BigInt(stored)) === BigInt(stored);

@@ -124,7 +124,7 @@ export function messageOf(type: DescMessage, value: unknown): Message {
 
 /** The library checks types and ranges, but rounds large numbers and takes text for them. */
 function scalarOf({ enum: symbols, scalar }: Pick<DescField, "enum" | "scalar">, given: unknown): unknown {
-  if (typeof given === "bigint" && !LONG.has(scalar!) && Number.isFinite(Number(given))) given = Number(given);
+  if (typeof given === "bigint" && !LONG.has(scalar!) && Number.isFinite(Number(given))) given = exactDouble(given);
   if (symbols) {
     const symbol = symbols.values.find(({ name, number }) => name === given || number === given);
     if (symbol || (symbols.open && Number.isInteger(given))) return symbol?.number ?? given;
@@ -133,6 +133,11 @@ function scalarOf({ enum: symbols, scalar }: Pick<DescField, "enum" | "scalar">,
   if (!LONG.has(scalar!)) return given;
   if (typeof given === "bigint" || Number.isSafeInteger(given)) return BigInt(given as number);
   throw new Error("it takes a whole number, as a BigInt beyond 2^53");
+}
+
+function exactDouble(whole: bigint): number {
+  if (BigInt(Number(whole)) !== whole) throw new Error("it is a whole number beyond 2^53, which would be rounded");
+  return Number(whole);
 }
 
 function keyOf(type: ScalarType, key: unknown): unknown {

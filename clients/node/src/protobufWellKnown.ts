@@ -20,6 +20,9 @@ const HALF_A_PAIR = /\p{Surrogate}/u;
 /** The JSON for a value of the type `name`, which may be `levels` deep. */
 export function jsonOf(name: string, given: unknown, levels: number): JsonValue {
   const notation = NOTATIONS[name];
+  if (name.endsWith("Int64Value") && Number.isInteger(given) && !Number.isSafeInteger(given)) {
+    throw new Error("it has a whole number beyond 2^53, which may have been rounded: give it as text");
+  }
   if (!notation) return plainJson(given, levels);
   const [pattern, takes] = notation;
   const written = name === "Timestamp" && types.isDate(given) ? given.toISOString() : given;

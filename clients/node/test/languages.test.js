@@ -1,7 +1,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
-const { AnySchema, OptionSchema, StructSchema, TimestampSchema } = require("@bufbuild/protobuf/wkt");
+const { AnySchema, DoubleValueSchema, Int64ValueSchema, OptionSchema, StructSchema, TimestampSchema, UninterpretedOptionSchema } = require("@bufbuild/protobuf/wkt");
 
 const { coder } = require("../dist/json");
 const { messageOf } = require("../dist/protobufValues");
@@ -30,4 +30,12 @@ test("JSON gets all digits of a large whole number", () => {
   const json = coder({ id: 1, header: Buffer.alloc(5), schema: "{}", shared: new Map() });
 
   assert.equal(json.write({ n: 2 ** 62 }).toString("utf8", 5), `{"n":${2n ** 62n}}`);
+});
+
+test("Protobuf rounds no whole number", () => {
+  assert.equal(messageOf(UninterpretedOptionSchema, { double_value: 2n ** 60n }).doubleValue, 2 ** 60);
+  assert.throws(() => messageOf(UninterpretedOptionSchema, { double_value: 2n ** 53n + 1n }), /double_value/);
+  assert.throws(() => messageOf(UninterpretedOptionSchema, { negative_int_value: 21.9 }), /negative_int_value/);
+  assert.throws(() => messageOf(DoubleValueSchema, 2n ** 53n + 1n), /2\^53/);
+  assert.throws(() => messageOf(Int64ValueSchema, 2 ** 53 + 2), /2\^53/);
 });

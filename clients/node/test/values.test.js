@@ -346,3 +346,21 @@ test("a message is what its objects were when it was sent, also before the schem
 test("without a schema for keys, an object is no key", async () => {
   await assert.rejects(new Codec({ host: schemas.host }).message("shop", null, { id: 1 }), InvalidMessage);
 });
+
+for (const [name, type, value] of [
+  ["a fraction in a long", "long", 21.9],
+  ["a fraction in an int", ["null", "int"], 21.9],
+  ["a time with a fraction in a plain long", "long", 1_800_000_000_123.9],
+  ["seconds in a timestamp", time("millis"), 1_800_000_000.5],
+  ["a number beyond 2^53 in a decimal", { ...decimal, precision: 30 }, 2 ** 64],
+]) {
+  test(`it refuses ${name}`, () => assert.rejects(async () => codecFor(record("Order", { a: type })).encode({ a: value }), InvalidMessage));
+}
+
+test("a timestamp with a fraction is cut to its unit, unless a branch holds it", async () => {
+  const { encode, decode } = codecFor(record("Order", { a: time("millis"), b: [time("millis"), "double"] }));
+
+  const { a, b } = await decode(await encode({ a: 1_800_000_000_123.9, b: 1_800_000_000_123.9 }));
+
+  assert.deepEqual([a, b.double], [1_800_000_000_123, 1_800_000_000_123.9]);
+});

@@ -2,6 +2,8 @@
 
 import json
 import math
+import re
+import secrets
 from collections.abc import Callable, Mapping
 from decimal import Decimal
 from functools import cached_property
@@ -20,10 +22,14 @@ from messaging.languages.json_schema.shape import Shapes
 from messaging.languages.json_schema.validation import Dialect, judged, validator
 from messaging.languages.shape import Shape
 from messaging.texts.documents import load_json
+from messaging.texts.numbers import LongNumber
 from messaging.texts.text import shown
 
 MAX_DEPTH = 100
 """How deeply a message may be nested."""
+_DIGITS = secrets.token_hex(16)
+"""Begins the string that stands for a number while JSON is written."""
+_MARKED = re.compile(f'"{_DIGITS}([^"]+)"')
 _EXPLAINED_BYTES = 4096
 """If a device's message is larger than this, only its first fault is reported."""
 
@@ -112,7 +118,7 @@ class JsonCoder(Coder):
 
     @cached_property
     def _objects(self) -> JsonObjects:
-        return JsonObjects(self._schema, _ENCODER.encode)
+        return JsonObjects(self._schema, _json)
 
     def _check_within_limit(self, checked: Any) -> None:
         if self.shape.is_costly:
@@ -139,7 +145,7 @@ class JsonCoder(Coder):
 
     def _encoded(self, value: Any, errors: str) -> bytes:
         try:
-            return self._header + _ENCODER.encode(value).encode(errors=errors)
+            return self._header + _json(value).encode(errors=errors)
         except (TypeError, ValueError, RecursionError) as error:
             raise WireError(f"the message is not valid JSON: {error}") from None
 
@@ -199,11 +205,21 @@ def _refuse(name: str) -> None:
     raise ValueError(f"JSON has no {name}")
 
 
+def _json(value: Any) -> str:
+    """Writes a Decimal with all its digits, which Python's encoder can do only as a string."""
+    text = _ENCODER.encode(value)
+    return _MARKED.sub(r"\1", text) if _DIGITS in text else text
+
+
 def _plain(value: Any) -> Any:
     if isinstance(value, Mapping):
         return dict(value)
     if isinstance(value, Decimal):
-        return float(value)
+        number = float(value)
+        is_double = Decimal(repr(number)) == value or (
+            isinstance(value, LongNumber) and value.is_printed_double
+        )
+        return number if is_double or not math.isfinite(number) else f"{_DIGITS}{value}"
     raise TypeError(f"it has {shown(value)}, and JSON has no {type(value).__name__}")
 
 

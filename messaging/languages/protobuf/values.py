@@ -21,6 +21,7 @@ from google.protobuf.descriptor import FieldDescriptor as Field
 from google.protobuf.message import Message
 
 from messaging.languages.protobuf import well_known
+from messaging.texts.numbers import EXACT_BELOW, is_lost_in_double
 from messaging.texts.text import LONGEST_SHOWN, shown
 
 Convert = Callable[[Any], Any]
@@ -313,6 +314,8 @@ def _key(field: Any, name: Any) -> Any:
 def _float(value: Any, *, is_single: bool) -> float:
     if not isinstance(value, int | float | Decimal):
         raise TypeError
+    if is_lost_in_double(value):
+        raise OverflowError
     number = c_float(float(value)).value if is_single else float(value)
     if math.isinf(number) and value != number:
         raise OverflowError
@@ -322,8 +325,7 @@ def _float(value: Any, *, is_single: bool) -> float:
 def _integer(value: Any) -> int:
     if isinstance(value, int):
         return value
-    # From 2^53 on, a float may have been rounded.
-    limit = 2**64 if isinstance(value, Decimal) else 2**53
+    limit = 2**64 if isinstance(value, Decimal) else EXACT_BELOW
     if not isinstance(value, float | Decimal) or math.isnan(value) or not -limit < value < limit:
         raise TypeError
     if int(value) != value:

@@ -13,6 +13,7 @@ from typing import Any
 
 from google.protobuf import json_format
 
+from messaging.texts.numbers import EXACT_BELOW, is_lost_in_double
 from messaging.texts.text import shown
 
 _HOUR_AND_MINUTE = r"([01]\d|2[0-3]):[0-5]\d"
@@ -42,6 +43,8 @@ def fill(message: Any, value: Any, path: str, levels: int, *, is_json: bool) -> 
         if name == "Timestamp" and isinstance(value, datetime) and value.tzinfo:
             message.FromDatetime(value)
             return
+        if name.endswith(("Int32Value", "Int64Value")) and isinstance(value, float | Decimal):
+            _require_whole(value)
         if is_json or name not in _NOTATIONS or re.fullmatch(_NOTATIONS[name], value, re.ASCII):
             json_format.ParseDict(_plain(value, levels), message)
             return
@@ -53,6 +56,13 @@ def fill(message: Any, value: Any, path: str, levels: int, *, is_json: bool) -> 
     yield f"{path} is {shown(value)}, and takes {_EXPECTED.get(name, f'the JSON of a {name}')}"
 
 
+def _require_whole(value: float | Decimal) -> None:
+    if math.isfinite(value) and not -EXACT_BELOW < value < EXACT_BELOW:
+        raise _RoundedError
+    if value != int(value):
+        raise ValueError
+
+
 def _plain(value: Any, levels: int) -> Any:
     """Returns JSON with doubles; raises a TypeError or a ValueError for what could not be read back."""
     if levels < 0:
@@ -61,7 +71,7 @@ def _plain(value: Any, levels: int) -> Any:
         return {_plain(name, levels): _plain(part, levels - 1) for name, part in value.items()}
     if isinstance(value, list | tuple):
         return [_plain(part, levels - 1) for part in value]
-    if isinstance(value, int) and float(value) != value:
+    if (isinstance(value, int) and float(value) != value) or is_lost_in_double(value):
         raise _RoundedError
     if isinstance(value, str):
         value.encode()  # refuses half a surrogate pair

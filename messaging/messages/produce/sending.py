@@ -2,7 +2,6 @@
 
 import sys
 import time
-import warnings
 from collections.abc import Iterable
 from functools import partial
 from pathlib import Path
@@ -14,7 +13,6 @@ from messaging.admin import formats
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.lookup import deadline
 from messaging.admin.timed_reads import attempt
-from messaging.avro.scalars import FractionWarning
 from messaging.conventions.client_settings import PLAIN_PRODUCER
 from messaging.errors import CommandError, MessagingError
 from messaging.messages.produce import input_lines
@@ -47,7 +45,6 @@ class TopicWriter:
 
         A `dry_run` encodes and counts the messages, and sends none.
         """
-        warnings.simplefilter("error", FractionWarning)
         self._cluster = cluster
         self._outgoing = outgoing
         self._records = records

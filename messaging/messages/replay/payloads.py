@@ -2,13 +2,11 @@
 
 import json
 import logging
-import warnings
 from collections.abc import Callable
 from dataclasses import replace
 from functools import cached_property
 
 from messaging.admin.model import Record
-from messaging.avro.scalars import FractionWarning
 from messaging.conventions import tokens
 from messaging.errors import CommandError, MessagingError
 from messaging.languages.interface import Coder, WireError
@@ -83,8 +81,7 @@ class Payloads:
             return Decision(dead_letter, Fate.PAYLOAD)
         route, of_value, of_key = self._deployed
         try:
-            with warnings.catch_warnings(action="error", category=FractionWarning):
-                records, _ = route.convert(topic, dead_letter.value or b"", arrived_ms, of_value, of_key)
+            records, _ = route.convert(topic, dead_letter.value or b"", arrived_ms, of_value, of_key)
         except WireError as error:
             return self._misfit(dead_letter, str(error))
         converted = [

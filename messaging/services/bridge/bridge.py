@@ -7,10 +7,8 @@ import logging
 import math
 import threading
 import time
-import warnings
 from pathlib import Path
 
-from messaging.avro.scalars import FractionWarning
 from messaging.client import Producer
 from messaging.conventions import holds
 from messaging.registry.client import RegistryClient
@@ -53,7 +51,6 @@ class Bridge:
         session_seconds = min(int(file.seconds("sessionSeconds", packets.FOREVER)), packets.FOREVER)
         file.faults += [f"mqtt.{name} is missing" for name in ("url", "clientId") if name not in mqtt]
         file.check()
-        warnings.simplefilter("error", FractionWarning)  # 1.5 in a whole number is a bad payload
         self._routes = [Route.of_plain(route) for route in file.members.get("routes", ())]
         self._folder = Path(file.members["stateFolder"]) if "stateFolder" in file.members else None
         self._has_loss_reports = bool(file.members.get("lossReports"))

@@ -1,9 +1,7 @@
 """Finds settings in a stream's ``mqtt`` that would make the bridge reject every payload. Pure."""
 
-import warnings
 from collections.abc import Iterator
 
-from messaging.avro.scalars import FractionWarning
 from messaging.errors import MessagingError, SchemaError
 from messaging.languages import TITLES
 from messaging.languages.interface import Coder
@@ -27,8 +25,7 @@ def payload_faults(stream: StreamEntry) -> list[Fault]:
     names = Pattern(stream.mqtt_topic).names
     try:
         coder = value.language.coder(0, value.resolved_schema())
-        with warnings.catch_warnings(action="error", category=FractionWarning):
-            return [*_format_faults(rules, coder), *_field_faults(rules, names, coder)]
+        return [*_format_faults(rules, coder), *_field_faults(rules, names, coder)]
     except (MessagingError, SchemaError):  # the faults of a schema are reported at its file
         return []
 

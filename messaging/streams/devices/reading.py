@@ -2,6 +2,7 @@
 
 import math
 import re
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -9,6 +10,7 @@ from messaging.languages.interface import MOST_COLLECTIONS, TooLargeError, WireE
 from messaging.languages.shape import Kind, Shape
 from messaging.streams.model import PayloadRules
 from messaging.texts.documents import load_json
+from messaging.texts.numbers import exact_number
 from messaging.texts.text import shown
 
 MOST_ELEMENTS = 1000
@@ -27,7 +29,7 @@ def json_of(payload: bytes) -> Any:
     if len(payload) > MOST_COLLECTIONS:
         _count_values(payload)
     try:
-        return load_json(payload.decode().removeprefix("\N{BYTE ORDER MARK}"))
+        return load_json(payload.decode().removeprefix("\N{BYTE ORDER MARK}"), parse_float=exact_number)
     except ValueError as error:
         raise WireError(f"it is not valid JSON in UTF-8: {error}") from None
 
@@ -92,7 +94,8 @@ def _text(payload: bytes) -> str:
 def _bare(text: str, name: str, kinds: set[Kind]) -> Any:
     """The field's type decides: 007 is 7 in a number, and stays 007 in a string."""
     if Kind.NUMBER in kinds and _NUMBER.fullmatch(text) and math.isfinite(float(text)):
-        return int(text) if _WHOLE.fullmatch(text) else float(text)
+        with suppress(ValueError):  # an exponent that no number has
+            return int(text) if _WHOLE.fullmatch(text) else exact_number(text)
     if Kind.BOOLEAN in kinds and text.lower() in ("true", "false"):
         return text.lower() == "true"
     if Kind.TEXT in kinds or Kind.NOTATION in kinds:

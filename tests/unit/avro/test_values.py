@@ -14,7 +14,6 @@ from hypothesis import strategies as st
 
 from messaging.avro.decoder import MOST_EMPTY
 from messaging.avro.from_json import JsonEncoder, SavedEncoder
-from messaging.avro.scalars import FractionWarning
 from messaging.registry.wire import Schema, WireError
 
 AMOUNT = {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}
@@ -227,13 +226,6 @@ def test_decoding_for_json_returns_a_decimal_as_text():
 
     assert json.loads(json.dumps(shown)) == {"a": "0.49", "b": 5}
     assert schema.write(shown) == data
-
-
-def test_a_fraction_is_cut_off_with_a_warning():
-    with pytest.warns(FractionWarning):
-        data = record("long").write({"a": 12.7})
-
-    assert data == record("long").write({"a": 12})
 
 
 def record_with(name, type_, *more):

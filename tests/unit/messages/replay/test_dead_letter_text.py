@@ -41,3 +41,13 @@ def test_dead_letter_text_copes_with_foreign_headers_and_empty_or_long_values():
 
     assert (rows["from"], rows["key"]) == ("yesterday", "null")
     assert len(rows["value"]) < MOST_CHARACTERS + 100
+
+
+def test_a_long_traceback_is_shown_whole_and_as_text():
+    traceback = b'  File "app.py", line 7, in handle\n' * 200 + b"KeyError: '\x1b[2J'"
+    record = Record(topic="t.dlq", partition=0, offset=0, headers=(("dlq.error.traceback", traceback),))
+
+    text = text_of(document(record, None))
+
+    assert text.count("app.py") == 200
+    assert text.endswith(r"KeyError: '\x1b[2J'")
