@@ -184,6 +184,16 @@ def test_every_answer_forbids_scripts_and_sniffing(client, path):
         assert response.headers["X-Content-Type-Options"] == "nosniff"
 
 
+def test_a_dead_letters_traceback_is_shown_as_text(make_client, kafka):
+    traceback = f'  File "app.py", line 7, in handle\nKeyError: {EVIL}'
+    kafka.add_record("t.dlq", b"1", headers=(("dlq.error.traceback", traceback.encode()),))
+
+    page = make_client().get(f"{DEV}/dead-letters/t/general").text
+
+    assert "line 7, in handle\nKeyError: " in page
+    assert Tags(page).dangers() == []
+
+
 def test_json_has_escapes_for_control_characters(make_client, kafka):
     name = "a\x1b\x7f\x9b\u202eb"
     kafka.found_groups.append(Group(id=name, state="stable"))
