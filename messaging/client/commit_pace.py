@@ -3,9 +3,9 @@
 librdkafka commits at each interval, even if earlier commits are unanswered, and a coordinator takes them one
 by one. If each takes longer than the interval, they pile up until all requests time out, the heartbeats too,
 and the consumer loses its partitions. Only stored offsets are committed, so they are withdrawn for a while.
-Commits of our own would not do: unlike librdkafka's, they cannot keep out of a rebalance.
 """
 
+import logging
 import math
 import re
 import time
@@ -14,8 +14,11 @@ from typing import Any
 
 from confluent_kafka import OFFSET_INVALID, KafkaError, KafkaException, TopicPartition
 
-from messaging.client.partition import Partition, Partitions, Position
+from messaging.client.join_state import JoinState
+from messaging.client.partition import Partitions, Position
 from messaging.kafka.progress_note import Progress
+
+log = logging.getLogger("messaging.client")
 
 REST_SECONDS = 10.0
 """The time without commits after a timeout, and between the next commits."""
@@ -31,18 +34,22 @@ class CommitPace:
     def __init__(self, kafka: Mapping[str, Any]) -> None:
         self._interval = int(kafka.get("auto.commit.interval.ms", 0)) / 1000
         self._timed_out_at = -math.inf
+        self._highest: dict[tuple[str, int], int] = {}
+        """The highest offset that librdkafka may have committed, also in an earlier assignment."""
+        self.join_state = JoinState()
 
     def settings(self) -> dict[str, Any]:
         """The settings to add to the consumer's."""
         return {}
 
-    def inherited(self, consumer: Any, assigned: Sequence[Any]) -> dict[tuple[str, int], Progress]:
+    def inherited(self, commits: Sequence[Any]) -> dict[tuple[str, int], Progress]:
         """What earlier consumers have finished beyond their offsets; only `concurrency` uses that."""
-        del consumer, assigned
+        del commits
         return {}
 
     def note(self, line: str) -> None:
         """Takes a line of librdkafka's log."""
+        self.join_state.note(line)
         if _TIMED_OUT.search(line):
             self._timed_out_at = time.monotonic()
 
@@ -50,8 +57,11 @@ class CommitPace:
         """Stores the offsets after the processed messages; during a rest, only before a revocation."""
         since, period = time.monotonic() - self._timed_out_at, REST_SECONDS + self._interval
         is_resting = not is_last and since < RESTS * period and since % period < REST_SECONDS
+        positions = {} if is_resting else self._positions(partitions)
         for topic_partition, partition in partitions.items():
-            position = None if is_resting else self._position(partition)
+            position = positions.get(topic_partition)
+            if position and not partition.is_deleted:
+                self._commit_if_lower(consumer, topic_partition, position)
             if position == partition.stored or partition.is_deleted:
                 continue
             partition.stored = position
@@ -62,8 +72,35 @@ class CommitPace:
                 if error.args[0].code() not in _REVOKED_ERRORS:
                     raise
 
-    def _position(self, partition: Partition) -> Position | None:
-        return partition.position()
+    def commit_all(self, consumer: Any, partitions: Partitions) -> None:
+        """Commits what is finished, without waiting for the answer."""
+        self.store(consumer, partitions, is_last=True)
+        commit(consumer, stored_positions(partitions))
+
+    def _commit_if_lower(self, consumer: Any, place: tuple[str, int], position: Position) -> None:
+        """Commits an offset that went back, as after a reset of the group. librdkafka's commits never do."""
+        if position.offset < self._highest.get(place, 0):
+            if self.join_state.is_rebalancing:
+                return
+            commit(consumer, {place: position})
+        self._highest[place] = position.offset
+
+    def _positions(self, partitions: Partitions) -> dict[tuple[str, int], Position]:
+        return {place: at for place, partition in partitions.items() if (at := partition.position())}
+
+
+def stored_positions(partitions: Partitions) -> dict[tuple[str, int], Position]:
+    """What librdkafka has got to commit."""
+    return {place: each.stored for place, each in partitions.items() if each.stored and not each.is_deleted}
+
+
+def commit(consumer: Any, positions: Mapping[tuple[str, int], Position]) -> None:
+    """Sends a commit, unless it would be empty."""
+    try:
+        if positions:
+            consumer.commit(offsets=[to_commit(*each) for each in positions.items()], asynchronous=True)
+    except KafkaException as error:
+        log.debug("offsets are committed later: %s", error)
 
 
 def to_commit(topic_partition: tuple[str, int], position: Position) -> Any:

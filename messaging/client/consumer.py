@@ -6,19 +6,22 @@ letter is acknowledged.
 """
 
 import asyncio
+import atexit
 import contextlib
 import logging
 import signal
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from concurrent import futures
 from functools import partial
 from typing import Any
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException
 
-from messaging.client import added_partitions, fetching, refusals, settings
+from messaging.client import fetching, refusals, settings
+from messaging.client.assignment import Assignment
 from messaging.client.breaker import Breaker
 from messaging.client.by_key.commits import NotingCommits
 from messaging.client.by_key.scheduler import KeyedPartition, Scheduler
@@ -30,6 +33,7 @@ from messaging.client.fetching import BATCH
 from messaging.client.handlers import handler_of
 from messaging.client.health import STALLED_SECONDS, Health, Vitals
 from messaging.client.known_brokers import BrokerWatcher
+from messaging.client.log_ends import LogEnds
 from messaging.client.login import LoginWatcher, create_admin
 from messaging.client.message import Message
 from messaging.client.partition import AssignedPartition, Partition
@@ -41,8 +45,10 @@ from messaging.client.recreated_topics import TopicWatcher
 from messaging.client.results import Caller
 from messaging.client.rules import Event, Rules
 from messaging.client.start import StartCheck
-from messaging.client.threads import in_thread
+from messaging.client.stopping import STOP_SECONDS, Stop
+from messaging.client.threads import in_thread, started
 from messaging.kafka.cut_off_broker import CutOffWatcher
+from messaging.kafka.progress_note import Progress
 
 log = logging.getLogger("messaging.client")
 
@@ -78,6 +84,7 @@ class Consumer:
         plain: bool = False,
         tracing: bool = False,
         watch: Callable[[Event], Any] = lambda _: None,
+        stop_timeout: float = STOP_SECONDS,
     ) -> None:
         """Checks the arguments. The consumer connects only in `run` or `run_async`.
 
@@ -118,6 +125,8 @@ class Consumer:
             tracing: makes each call of the handler a span in its sender's trace. Needs opentelemetry-api.
             watch: receives an `Event` for every outcome except success, for metrics and alerts. It may be
                 `async`, for `run_async`. The partition waits for it, and its errors are only logged.
+            stop_timeout: seconds that a stop waits for the handler's current calls. A message that takes
+                longer is read again. The consumer ends at most 2 seconds later, also if Kafka hangs.
 
         Raises:
             SettingsError: arguments or settings are invalid; the message lists every fault.
@@ -141,6 +150,8 @@ class Consumer:
             watch=watch,
         )
         self._rules.check_types("Consumer(topics, group, handle, ...)")
+        if isinstance(stop_timeout, bool) or not isinstance(stop_timeout, int | float):
+            raise TypeError(f"stop_timeout must be a number of seconds, got {stop_timeout!r}")
         self._topics = [topics] if isinstance(topics, str) else list(topics)
         kafka, registry = settings.complete(kafka, registry)
         kafka = {"client.id": service, **kafka} if service else kafka
@@ -152,32 +163,34 @@ class Consumer:
             f"{' and '.join(patterns)} is a pattern: topics are given by name" if patterns else "",
             settings.other_group(kafka, group),
             *self._rules.faults(),
+            "" if stop_timeout >= 0 else f"stop_timeout must be at least 0, got {stop_timeout}",
         )
         self._kafka = settings.consumer(kafka, group)
         self._login = LoginWatcher(self._kafka)
         self._drain_seconds = max(DRAIN_SECONDS, int(self._kafka.get("max.poll.interval.ms", 0)) / 1000)
-        self._vitals = Vitals(self._kafka, self._drain_seconds)
-        self._brokers = BrokerWatcher(self._kafka, self._vitals.note_statistics)
         self._commits = (NotingCommits if concurrency else CommitPace)(self._kafka)
+        self._vitals = Vitals(self._kafka, self._drain_seconds, self._commits.join_state)
+        self._brokers = BrokerWatcher(self._kafka, self._vitals.note_statistics)
         self._scheduler: Scheduler | None = None
         self._topic_watcher = TopicWatcher(self._kafka, self._commits.note)
         self._cut_off = CutOffWatcher(partial(create_admin, kafka), self._kafka)
-        self._partition_counts: Mapping[str, int] = {}
+        self._log_ends = LogEnds()
         self._dead_letter_settings = settings.dead_letter_producer(kafka)
         self._registry = registry
         self._reading = Reading(Codec(settings.registry(registry)), plain=plain)
         self._partitions: dict[tuple[str, int], Partition] = {}
         self._freed = threading.Event()
-        self._stopping = threading.Event()
+        self._stop = Stop(stop_timeout)
+        self._has_run = False
+        self._error: BaseException | None = None
+        self._producer: Producer | None = None
         self._consumer: Any = None
         self._loop: asyncio.AbstractEventLoop | None = None
         """The event loop in which the handler is awaited."""
-        self._skip_drain = False
-        """Whether the consumer stops without waiting for the current messages."""
 
     def stop(self) -> None:
         """Makes `run` return after the current messages. Safe in any thread, handler or signal handler."""
-        self._stopping.set()
+        self._stop.request()
 
     def health(self, stalled_after: float = STALLED_SECONDS) -> Health:
         """Says whether the consumer is alive, ready and making progress. Safe in any thread, and never waits.
@@ -186,20 +199,21 @@ class Consumer:
             stalled_after: seconds in which a partition that has work must finish a message. Choose more than
                 the handler's longest call, and than its retry delays.
         """
-        return self._vitals.health(stalled_after, is_stopping=self._stopping.is_set())
+        return self._vitals.health(stalled_after, is_stopping=self._stop.requested.is_set())
 
     def run(self) -> None:
         """Consumes until `stop`, SIGTERM or SIGINT, then waits for the handler's current messages.
 
-        A second signal ends that wait.
+        `stop_timeout` or a second signal ends that wait.
 
         Raises:
             SettingsError: a topic, dead letter queue, schema or ACL is missing, or librdkafka rejects a
                 setting.
             KafkaException: the consumer cannot continue.
         """
-        with self._signals(signal.SIGTERM, signal.SIGINT):
-            self._run()
+        self._note_run()
+        with self._stop.on_signals(signal.SIGTERM, signal.SIGINT):
+            self._run_until_deadline()
 
     async def run_async(self) -> None:
         """Like `run`, but awaits the handler in the caller's event loop.
@@ -207,10 +221,11 @@ class Consumer:
         Cancel its task to stop the consumer after the current messages. An error that stops the consumer is
         logged at once, even if nobody awaits the task.
         """
+        self._note_run()
         self._loop = asyncio.get_running_loop()
         has_default_handler = signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
-        with self._signals(*([signal.SIGTERM] if has_default_handler else [])):
-            running = in_thread(self._run)
+        with self._stop.on_signals(*([signal.SIGTERM] if has_default_handler else [])):
+            running = in_thread(self._run_until_deadline)
             try:
                 # A signal that another thread receives is handled only when the event loop wakes up.
                 while not running.done():
@@ -221,59 +236,63 @@ class Consumer:
                 raise
             running.result()
 
-    @contextlib.contextmanager
-    def _signals(self, *numbers: int) -> Iterator[None]:
-        """The first signal lets current messages finish, the second does not. Needs the main thread."""
-        if threading.current_thread() is not threading.main_thread():
-            yield
-            return
+    def _note_run(self) -> None:
+        if self._has_run:
+            raise SettingsError("a consumer runs only once: create a new one, also after a fork")
+        self._has_run = True
 
-        def on_signal(number: int, _: object) -> None:
-            if self._stopping.is_set():
-                self._skip_drain = True
-                signal.signal(number, previous_handlers[number])
-            self.stop()
-
-        previous_handlers = {number: signal.signal(number, on_signal) for number in numbers}
+    def _run_until_deadline(self) -> None:
+        """Runs the loop in another thread, as nothing interrupts librdkafka's wait for a hung broker."""
+        running = started(self._run)
         try:
-            yield
-        finally:
-            for number, handler in previous_handlers.items():
-                signal.signal(number, handler)
+            while not running.done() and time.monotonic() < self._stop.deadline:
+                futures.wait([running], POLL_SECONDS)
+        except BaseException:
+            self.stop()
+            raise
+        if running.done():
+            running.result()
+            return
+        self._vitals.note_end("the consumer was stopped")
+        if self._producer:  # a message whose dead letter is not acknowledged is read again
+            atexit.unregister(self._producer._close_at_exit)  # noqa: SLF001
+        log.warning(
+            "the consumer of group %s ends before Kafka has answered: its last messages may be repeated, "
+            "and the group may wait for it until session.timeout.ms",
+            self._rules.group,
+        )
+        if self._error:
+            raise self._error
 
     def _is_loop_closed(self) -> bool:
         return self._loop is not None and self._loop.is_closed()
 
     @property
     def _should_stop(self) -> bool:
-        return self._stopping.is_set() or self._is_loop_closed()
+        return self._stop.requested.is_set() or self._is_loop_closed()
 
     def _run(self) -> None:
-        if self._consumer is not None:
-            raise SettingsError("a consumer runs only once: create a new one, also after a fork")
         with contextlib.ExitStack() as cleanup:
             try:
-                work = self._start(cleanup)
-                self._subscribe(work)
+                assignment = self._start(cleanup)
+                self._subscribe(assignment)
                 while not self._should_stop:
                     self._dispatch()
                     self._apply_backpressure()
                     self._commits.store(self._consumer, self._partitions)
+                    self._log_ends.ask_if_due(self._consumer, self._partitions)
                     self._vitals.note_turn(self._partitions)
-                    if self._topic_watcher.recreated:
-                        self._topic_watcher.rewind(self._consumer, self._partitions)
-                        self._reconnect(work)
-                    if self._brokers.take_loss():
-                        log.warning("librdkafka has forgotten all brokers, and another consumer takes over")
-                        self._reconnect(work)
-                    if self._cut_off.is_due:
-                        self._leave_cut_off_broker(work)
+                    self._replace_if_needed(assignment)
+                self.stop()
+                assignment.wind_down(self._consumer)
             except (Exception, SystemExit) as error:
                 refusal = None
                 if isinstance(error, KafkaException) and error.args and isinstance(error.args[0], KafkaError):
                     refusal = refusals.of_consumer(error.args[0], self._topics, self._kafka)
                 # before the cleanup, which waits for the handlers of other partitions
                 self._log_end(refusal or error)
+                self._error = refusal or error
+                self.stop()
                 if refusal:
                     raise refusal from None
                 raise
@@ -285,20 +304,20 @@ class Consumer:
             "the consumer of %s in group %s ends: %s", ", ".join(self._topics), self._rules.group, reason
         )
 
-    def _start(self, cleanup: contextlib.ExitStack) -> Work:
+    def _start(self, cleanup: contextlib.ExitStack) -> Assignment:
         rules = self._rules
         self._vitals.note_start()
         cleanup.callback(self._vitals.note_end, "the consumer was stopped")
         handle = handler_of(rules, self._loop, lambda: self._should_stop, "run_async()")
         watch = Caller("watch", rules.watch, self._loop, lambda: self._should_stop, "run_async()")
         producer = cleanup.enter_context(Producer(self._dead_letter_settings, self._registry))
+        self._producer = producer
         self._consumer = self._create_consumer()
         after_close = cleanup.enter_context(contextlib.ExitStack())
         cleanup.callback(self._close)
         cleanup.callback(self._cut_off.close)
         start = StartCheck(self._consumer, self._login, self._kafka, lambda: self._should_stop)
         absent = start.check(self._topics, self._reading, dead_letters=rules.dead_letters)
-        self._partition_counts = start.partition_counts
         work = Work(
             rules=rules,
             breaker=Breaker(rules.breaker),
@@ -310,7 +329,21 @@ class Consumer:
         if rules.concurrency:
             self._scheduler = Scheduler(work, handle.begin, self._freed, self._is_loop_closed)
             after_close.callback(self._scheduler.close)
-        return work
+        return Assignment(
+            kafka=self._kafka,
+            partitions=self._partitions,
+            create=partial(self._create_partition, work),
+            counts=start.partition_counts,
+            commits=self._commits,
+            vitals=self._vitals,
+            stop=self._stop,
+            drain_seconds=self._drain_seconds,
+        )
+
+    def _create_partition(self, work: Work, gate: DamageGate, inherited: Progress | None) -> Partition:
+        if self._scheduler:
+            return KeyedPartition(self._scheduler, self._stop.requested, gate, inherited)
+        return AssignedPartition(work, self._freed, self._stop.requested, gate)
 
     def _create_consumer(self, servers: str = "") -> Any:
         kafka = self._login.settings() | self._brokers.settings() | self._topic_watcher.settings()
@@ -318,29 +351,49 @@ class Consumer:
         kafka["bootstrap.servers"] = servers or kafka["bootstrap.servers"]
         return settings.create_client(confluent_kafka.Consumer, kafka)
 
-    def _subscribe(self, work: Work) -> None:
+    def _subscribe(self, assignment: Assignment) -> None:
         self._consumer.subscribe(
-            self._topics, on_assign=partial(self._assigned, work), on_revoke=self._revoked, on_lost=self._lost
+            self._topics,
+            on_assign=assignment.on_assign,
+            on_revoke=assignment.on_revoke,
+            on_lost=assignment.on_lost,
         )
 
-    def _leave_cut_off_broker(self, work: Work) -> None:
+    def _replace_if_needed(self, assignment: Assignment) -> None:
+        if self._topic_watcher.recreated:
+            self._topic_watcher.rewind(self._consumer, self._partitions)
+            self._reconnect(assignment)
+        elif self._should_stop:
+            return
+        elif self._brokers.take_loss():
+            log.warning("librdkafka has forgotten all brokers, and another consumer takes over")
+            self._reconnect(assignment)
+        elif assignment.is_unread:
+            log.warning("the group's committed offsets are still unknown, and another consumer takes over")
+            self._reconnect(assignment)
+        elif self._cut_off.is_due:
+            self._leave_cut_off_broker(assignment)
+
+    def _leave_cut_off_broker(self, assignment: Assignment) -> None:
         topic = next((topic for topic, _ in self._partitions), self._topics[0])  # that may be a pattern
         if len({self._topic_watcher.brokers.get(partition) for partition in self._partitions}) > 1:
             self._cut_off.postpone()  # librdkafka asks each of them for metadata
         elif servers := self._cut_off.other_brokers(self._consumer, topic):
             log.warning("the consumer's broker has left the cluster, and another consumer takes over")
-            self._reconnect(work, servers)
+            self._reconnect(assignment, servers)
 
-    def _reconnect(self, work: Work, servers: str = "") -> None:
+    def _reconnect(self, assignment: Assignment, servers: str = "") -> None:
         """Continues with a new consumer, from the committed offsets, and `servers` or `bootstrap.servers`."""
         successor = self._create_consumer(servers)
         self._close()
         self._partitions.clear()
         self._consumer = successor
-        self._subscribe(work)
+        assignment.is_unread = False
+        self._subscribe(assignment)
 
     def _close(self) -> None:
         try:
+            self._log_ends.finish()
             self._finish_rebalance()
         finally:
             # revokes the partitions, which ends their threads and commits offsets
@@ -356,10 +409,7 @@ class Consumer:
         first, and the second can wait forever for its answer, with Python's interpreter locked.
         """
         with contextlib.suppress(KafkaException):  # a consumer with a fatal error refuses these calls
-            while True:
-                self._consumer.pause(self._consumer.assignment())
-                if not self._consumer.consume(BATCH, 0):
-                    return
+            fetching.discard(self._consumer, 0)
 
     def _dispatch(self) -> None:
         """Passes received messages to their partitions."""
@@ -384,49 +434,3 @@ class Consumer:
             if partition.crash is not None:
                 raise partition.crash
         fetching.pause_or_resume(self._consumer, self._partitions, self._topic_watcher.brokers)
-
-    def _assigned(self, work: Work, _: Any, topic_partitions: Sequence[Any]) -> None:
-        from_beginning = added_partitions.starts_at_beginning(self._kafka)
-        inherited = self._commits.inherited(self._consumer, topic_partitions)
-        for topic_partition in topic_partitions:
-            place = (topic_partition.topic, topic_partition.partition)
-            gate = DamageGate(starts_at_beginning=from_beginning)
-            if self._scheduler:
-                self._partitions[place] = KeyedPartition(
-                    self._scheduler, self._stopping, gate, inherited.get(place)
-                )
-            else:
-                self._partitions[place] = AssignedPartition(work, self._freed, self._stopping, gate)
-        self._vitals.note_member()
-        if topic_partitions:
-            # a partition that was paused when it was revoked would return paused, and never receive messages
-            self._consumer.resume(topic_partitions)
-        added_partitions.assign(self._consumer, self._kafka, topic_partitions, self._partition_counts)
-
-    def _revoked(self, _: Any, topic_partitions: Sequence[Any]) -> None:
-        """Waits for the current messages, or another member would process them at the same time."""
-        revoked = {
-            topic_partition: self._partitions.pop(topic_partition)
-            for partition in topic_partitions
-            if (topic_partition := (partition.topic, partition.partition)) in self._partitions
-        }
-        for partition in revoked.values():
-            partition.leave()
-        deadline = time.monotonic() + self._drain_seconds
-        for topic_partition, partition in revoked.items():
-            while not partition.join(POLL_SECONDS) and not self._skip_drain and time.monotonic() < deadline:
-                self._commits.store(self._consumer, self._partitions)
-                self._vitals.note_member()
-                self._vitals.note_turn(self._partitions | revoked)
-            if not partition.join(0):
-                log.warning(
-                    "%s %d was revoked before its message was processed: it will be read again",
-                    *topic_partition,
-                )
-        self._commits.store(self._consumer, revoked, is_last=True)
-
-    def _lost(self, _: Any, topic_partitions: Sequence[Any]) -> None:
-        """Other members already have the partitions, so nothing is committed."""
-        for topic_partition in topic_partitions:
-            if partition := self._partitions.pop((topic_partition.topic, topic_partition.partition), None):
-                partition.leave()

@@ -38,8 +38,15 @@ class DamageGate:
         """Where a group without an offset goes back to, if no event has passed yet."""
         self._retry_at: float | None = None
         self._logged: tuple[str, float] = ("", 0.0)
-        self._expected_since: float | None = time.monotonic()
+        self.expected_since: float | None = time.monotonic()
         """Since when the broker owes records, or the word that there are no more."""
+        self.quiet_since = time.monotonic()
+        """When Kafka last said anything about the partition."""
+        self.has_position = False
+        """Whether Kafka has given a record, or the partition's end."""
+        self.fault = ""
+        """Why the partition's leader does not say where its log ends."""
+        self._has_warned = False
 
     @property
     def is_closed(self) -> bool:
@@ -65,7 +72,7 @@ class DamageGate:
         """Returns the records that may be processed. `is_cut` says that the broker's answer may have more."""
         if self.is_closed:
             return []
-        self._expected_since = time.monotonic()
+        self._note_event(time.monotonic())
         log_end = partial(damaged_batches.log_end, source.consumer, source.partition)
         passed, doubt = self._order.take(records, log_end, is_cut=is_cut)
         if doubt:
@@ -84,7 +91,7 @@ class DamageGate:
         if self.is_closed:
             return False
         self._order.reach_end(end.offset())
-        self._expected_since = None
+        self._note_event(None)
         self._note_progress(end)
         return True
 
@@ -111,16 +118,39 @@ class DamageGate:
             log.warning("%s-%d is read again: the damaged batch is gone", event.topic(), event.partition())
             self._logged = ("", 0.0)
 
+    def _note_event(self, expected_since: float | None) -> None:
+        self.expected_since = expected_since
+        self.quiet_since = time.monotonic()
+        self.has_position = True
+        self.fault = ""
+        self._has_warned = False
+
+    def note_log_end(self, topic_partition: tuple[str, int], end: int | str) -> None:
+        """Takes the leader's word on where the quiet partition's log ends, or why there is none."""
+        self.quiet_since = time.monotonic()
+        if isinstance(end, str) and not self.fault:
+            log.warning(
+                "%s-%d is not read: its leader does not say where its log ends (%s). The consumer keeps "
+                "trying; `messaging health` shows whether a broker is down",
+                *topic_partition,
+                end,
+            )
+        self.fault = end if isinstance(end, str) else ""
+        if isinstance(end, str) or self._order.next is None or end > self._order.next:
+            self.expected_since = self.expected_since or self.quiet_since
+        else:
+            self.expected_since = None
+
     def warn_of_silence(
         self, topic_partition: tuple[str, int], broker: int | None, *, is_paused: bool
     ) -> None:
         """Warns once of a partition that stops before its end: a damaged length or index causes no error."""
-        if self._expected_since is None:
-            return
+        now = time.monotonic()
         if is_paused:
-            self._expected_since = time.monotonic()
-        elif time.monotonic() > self._expected_since + SILENCE_SECONDS:
-            self._expected_since = None
+            self.quiet_since = now
+            self.expected_since = self.expected_since and now
+        elif now > (self.expected_since or now) + SILENCE_SECONDS and not (self._has_warned or self.fault):
+            self._has_warned = True
             offset = self._order.next
             log.warning("%s", damaged_batches.silence(topic_partition, offset, broker, SILENCE_SECONDS))
 

@@ -22,7 +22,6 @@ _FATAL_ERRORS = (
     KafkaError.INVALID_GROUP_ID,
     KafkaError.INVALID_SESSION_TIMEOUT,
 )
-"""Errors after which a consumer would never receive messages again."""
 
 
 def hand_out(
@@ -80,7 +79,20 @@ def _call_twice(method: Callable[[list[TopicPartition]], None], topic_partition:
         method([TopicPartition(*topic_partition)])
 
 
+def discard(consumer: Any, seconds: float) -> None:
+    """Runs the callbacks that wait or come within `seconds`. Records are left to the next consumer."""
+    consumer.pause(consumer.assignment())
+    while consumer.consume(BATCH, seconds):
+        consumer.pause(consumer.assignment())
+        seconds = 0
+
+
+def is_fatal(error: Any) -> bool:
+    """Whether a consumer would never receive messages again after this error."""
+    return bool(error.fatal() or error.code() in _FATAL_ERRORS)
+
+
 def _raise_or_log(error: Any) -> None:
-    if error.fatal() or error.code() in _FATAL_ERRORS:
+    if is_fatal(error):
         raise KafkaException(error)
     log.warning("Kafka: %s", error.str())

@@ -16,6 +16,8 @@ from messaging.client.partition import Partitions
 
 log = logging.getLogger("messaging.client")
 
+_DEBUG = "topic,cgrp"
+"""The second is for `JoinState`."""
 _CHANGED_ID = re.compile(r"Topic (\S+) changed id from (?!A{22})\S+ to (?!A{22})")
 """An id that is not known yet is zero, which Base64 writes as 22 times A."""
 _DELEGATED = re.compile(r" (\S+) \[(\d+)\]: delegating to broker \S+/(\d+) ")
@@ -44,7 +46,7 @@ class TopicWatcher:
 
     def settings(self) -> dict[str, Any]:
         """The settings to add to the consumer's."""
-        return {"logger": self, "debug": f"{self._debug},topic" if self._debug else "topic"}
+        return {"logger": self, "debug": f"{self._debug},{_DEBUG}" if self._debug else _DEBUG}
 
     def log(self, level: int, template: str, *arguments: object) -> None:
         """Receives a line from librdkafka."""

@@ -1,4 +1,4 @@
-"""Runs blocking work beside an event loop."""
+"""Runs blocking work beside an event loop, or beside a thread that must not wait for it."""
 
 import asyncio
 import threading
@@ -17,6 +17,11 @@ def in_event_loop() -> bool:
 
 def in_thread[Result](work: Callable[[], Result]) -> asyncio.Future[Result]:
     """Runs a function in its own daemon thread, as the loop's thread pool belongs to the application."""
+    return asyncio.wrap_future(started(work))
+
+
+def started[Result](work: Callable[[], Result]) -> Future[Result]:
+    """Runs a function in its own daemon thread, for which the program's exit does not wait."""
     done: Future[Result] = Future()
     done.set_running_or_notify_cancel()
 
@@ -27,4 +32,4 @@ def in_thread[Result](work: Callable[[], Result]) -> asyncio.Future[Result]:
             done.set_exception(error)
 
     threading.Thread(target=run, name="messaging-work", daemon=True).start()
-    return asyncio.wrap_future(done)
+    return done

@@ -13,6 +13,10 @@ from dataclasses import dataclass, field
 
 MOST_KEYS = 370
 """So many fit into the 4,096 bytes that Kafka allows for a commit's metadata."""
+BUDGET = 400_000
+"""Bytes for all notes of a consumer. Kafka writes a commit as one batch, by default of at most 1 MiB."""
+_FRAME = 50
+"""Bytes of a note besides its keys, at most."""
 _ENTRY = struct.Struct(">II")
 """The distance of a key's first unfinished message from the committed offset, and the key's hash."""
 _FARTHEST = 2**32 - 1
@@ -35,14 +39,20 @@ class Progress:
         """Whether the message at an offset from `self.offset` on needs no more work."""
         return offset < self.done_to and offset < self.unfinished.get(key_hash(key, offset), self.done_to)
 
-    def note(self) -> str:
+    def note(self, most_keys: int = MOST_KEYS) -> str:
         """The commit's metadata; empty if the offset says everything. What does not fit counts as unread."""
         entries = sorted((first, key) for key, first in self.unfinished.items())
-        done_to = min(self.done_to, self.offset + _FARTHEST, *(first for first, _ in entries[MOST_KEYS:]))
-        if done_to <= self.offset:
+        done_to = min(self.done_to, self.offset + _FARTHEST, *(first for first, _ in entries[most_keys:]))
+        if done_to <= self.offset or not most_keys:
             return ""
         keys = b"".join(_ENTRY.pack(first - self.offset, key) for first, key in entries if first < done_to)
         return f"keys1 {self.offset} {done_to} {base64.b64encode(keys).decode()}"
+
+
+def keys_per_note(partitions: int) -> int:
+    """How many keys each note may list, so that those of so many partitions fit into `BUDGET`."""
+    base64_bytes = BUDGET // max(1, partitions) - _FRAME
+    return max(0, min(MOST_KEYS, base64_bytes * 3 // 4 // _ENTRY.size))
 
 
 def key_hash(key: bytes | None, offset: int) -> int:

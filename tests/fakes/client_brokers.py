@@ -87,6 +87,20 @@ class Broker:
         errors = (ctypes.c_int * len(codes))(*codes)
         _call("rd_kafka_mock_push_request_errors_array", self._cluster, request, len(codes), errors)
 
+    def count_requests(self):
+        """Returns a function that says how many requests with an API key have arrived from now on."""
+        _call("rd_kafka_mock_start_request_tracking", self._cluster)
+
+        def count(request):
+            size = ctypes.c_size_t()
+            array = _call("rd_kafka_mock_get_requests", self._cluster, ctypes.byref(size))
+            requests = ctypes.cast(array, ctypes.POINTER(ctypes.c_void_p))[: size.value] if array else []
+            keys = [(_call("rd_kafka_mock_request_api_key", each) or 0) & 0xFFFF for each in requests]
+            _call("rd_kafka_mock_request_destroy_array", array, size)
+            return keys.count(request)
+
+        return count
+
     def values(self, topic, count, partition=0):
         """Returns the values of the first `count` messages."""
         return [record.value() for record in self.records(topic, count, partition)]

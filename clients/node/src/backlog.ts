@@ -35,6 +35,7 @@ export class Backlog {
   constructor(
     inherited: Progress | undefined,
     private readonly isOwn: (record: Rec) => boolean,
+    private readonly mostKeys: () => number = () => MOST_KEYS,
   ) {
     this.#inherited = inherited ?? NOTHING;
     this.#begunTo = this.#inherited.doneTo;
@@ -46,7 +47,7 @@ export class Backlog {
 
   /** Whether `begin` has a record. */
   get canBegin(): boolean {
-    return Boolean(this.#continuing.first ?? (this.#open.size < MOST_KEYS && this.#unopened.first));
+    return Boolean(this.#continuing.first ?? (this.#open.size < this.mostKeys() && this.#unopened.first));
   }
 
   /** Whether `begin` has the first record of a key that the inherited note calls unfinished. */

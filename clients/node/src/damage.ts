@@ -7,10 +7,10 @@
  * reader asks for one event at a time, so that it gets all messages before the error, and the error itself.
  */
 
-import { BEGINNING } from "./addedPartitions";
 import * as librdkafka from "./librdkafka";
 import type { KafkaConsumer, Log, TopicPartition } from "./librdkafka";
 import { OffsetOrder } from "./offsetOrder";
+import { BEGINNING } from "./startOffsets";
 import type { KafkaError, Rec } from "./transport";
 
 export const RUNBOOK = "docs/runbooks.md#a-batch-is-damaged";
@@ -58,8 +58,15 @@ export class DamageGate {
   #changedAt = 0;
   #broker: number | undefined;
   #logged = { text: "", at: 0 };
-  /** Since when the broker owes records, or the word that there are no more. */
-  #expectedSince = performance.now();
+  #hasWarned = false;
+  /** Since when the broker owes records, or the word that there are no more; Infinity if it does not. */
+  expectedSince = performance.now();
+  /** When Kafka last said anything about the partition. */
+  quietSince = performance.now();
+  /** Whether Kafka has given a record, or the partition's end. */
+  hasPosition = false;
+  /** Why the partition's leader does not say where its log ends. */
+  fault = "";
 
   constructor(
     private readonly place: TopicPartition,
@@ -99,7 +106,7 @@ export class DamageGate {
 
   /** Returns the records that may be processed. `isCut` says that the broker's answer may have more. */
   async admit(records: Rec[], consumer: KafkaConsumer, isCut: boolean): Promise<Rec[]> {
-    this.#expectedSince = performance.now();
+    this.#noteEvent();
     if (this.isClosed) return [];
     const logEnd = { cached: () => librdkafka.cachedEnd(consumer, this.place), ask: () => librdkafka.askEnd(consumer, this.place, END_MS) };
     const { passed, doubt } = await this.#order.take(records, logEnd, isCut);
@@ -122,19 +129,34 @@ export class DamageGate {
 
   /** Returns whether an end of the partition counts. It may be older than the records that came with it. */
   admitEnd(end: number): boolean {
-    this.#expectedSince = performance.now();
+    this.#noteEvent();
     if (this.isClosed || this.isHolding) return false;
     if (end < (this.#order.next ?? 0)) return true;
     this.#order.next = end;
-    this.#expectedSince = Infinity;
+    this.expectedSince = Infinity;
     return true;
+  }
+
+  /** Takes the leader's word on where the quiet partition's log ends, or why there is none. */
+  noteLogEnd(end: number | string): void {
+    this.quietSince = performance.now();
+    const hasFailed = typeof end === "string";
+    if (hasFailed && !this.fault) {
+      const advice = "The consumer keeps trying; `messaging health` shows whether a broker is down";
+      this.log(4, `${this.#name} is not read: its leader does not say where its log ends (${end}). ${advice}`);
+    }
+    this.fault = hasFailed ? end : "";
+    const isBehind = hasFailed || end > (this.#order.next ?? -1);
+    this.expectedSince = isBehind ? Math.min(this.expectedSince, this.quietSince) : Infinity;
   }
 
   /** Warns once of a partition that stops before its end: a damaged length or index causes no error. */
   warnOfSilence(isPaused: boolean): void {
-    if (isPaused && this.#expectedSince < Infinity) this.#expectedSince = performance.now();
-    if (performance.now() < this.#expectedSince + SILENCE_MS) return;
-    this.#expectedSince = Infinity;
+    const now = performance.now();
+    if (isPaused) this.quietSince = now;
+    if (isPaused && this.expectedSince < Infinity) this.expectedSince = now;
+    if (now < this.expectedSince + SILENCE_MS || this.#hasWarned || this.fault) return;
+    this.#hasWarned = true;
     const { next } = this.#order;
     const where = `${next === undefined ? "" : ` at offset ${next}`}${this.#broker === undefined ? "" : ` on broker ${this.#broker}`}`;
     const advice = `If \`messaging health\` finds no fault, that replica may be damaged: see ${RUNBOOK}`;
@@ -187,6 +209,13 @@ export class DamageGate {
     if (text === this.#logged.text && performance.now() < this.#logged.at + REPEAT_MS) return;
     this.#logged = { text, at: performance.now() };
     this.log(3, `${text}. Rebuild that replica: see ${RUNBOOK}. The consumer waits there, and its other partitions go on`);
+  }
+
+  #noteEvent(): void {
+    this.expectedSince = this.quietSince = performance.now();
+    this.hasPosition = true;
+    this.fault = "";
+    this.#hasWarned = false;
   }
 
   #noteProgress(): void {

@@ -1,9 +1,12 @@
 /** Tells a probe whether a consumer is alive, ready and making progress. Pure. */
 
+import type { JoinState } from "./joinState";
 import type { AssignedPartition } from "./partition";
 
 /** How long a consumer stays ready without its group's coordinator, which moves when a broker restarts. */
 const GRACE_MS = 10_000;
+/** How long an assigned partition may take to give its first record, or its end. */
+const POSITION_MS = 10_000;
 const LOOK_MS = 200;
 const GROUP = /"cgrp": ?\{ ?"state": ?"up",[^}]*?"join_state": ?"([a-z-]+)"/;
 
@@ -13,7 +16,7 @@ export interface Health {
   alive: boolean;
   /** It is a member of its group, with or without partitions, reaches Kafka, and is not stopping. */
   ready: boolean;
-  /** It is ready, and no partition stands still with unfinished messages. */
+  /** It is ready, and no partition stands still with unfinished or unfetched messages. */
   progressing: boolean;
   /** Why the first of these is false; empty if all are true. */
   reason: string;
@@ -42,17 +45,26 @@ export class Vitals {
   #memberAt = -Infinity;
   /** The partitions that have work, with where each stands, and since when. */
   #standing = new Map<AssignedPartition, { point: number; since: number }>();
+  /** The other partitions. */
+  #idle: AssignedPartition[] = [];
+  #unread = "";
 
   /** `patienceMs` is the longest time between two turns of a loop that is alive. */
   constructor(
     private readonly statisticsMs: number,
     private readonly patienceMs: number,
+    private readonly joinState: JoinState,
     private readonly now: () => number = () => performance.now(),
   ) {}
 
   /** Takes a sign that the consumer is in its group. */
   noteMember(): void {
     this.#memberAt = this.now();
+  }
+
+  /** Takes the reason why assigned partitions cannot be started; empty once they are. */
+  noteUnread(reason: string): void {
+    this.#unread = reason;
   }
 
   /** Takes librdkafka's statistics. A member stays one through a rebalance. */
@@ -68,10 +80,12 @@ export class Vitals {
     this.#turnedAt = now;
     const before = this.#standing;
     this.#standing = new Map();
+    this.#idle = [];
     for (const partition of partitions) {
       const point = pointOf(partition);
       const earlier = before.get(partition);
-      if (point !== undefined) this.#standing.set(partition, earlier?.point === point ? earlier : { point, since: now });
+      if (point === undefined) this.#idle.push(partition);
+      else this.#standing.set(partition, earlier?.point === point ? earlier : { point, since: now });
     }
   }
 
@@ -84,11 +98,17 @@ export class Vitals {
     }
     if (this.#memberAt === -Infinity) return notReady("the consumer has not joined its group yet");
     if (!this.#isMember) return notReady(`the consumer has not reached its group for ${secondsSince(this.#memberAt)} s`);
-    const reason = [...this.#standing]
+    const unfinished = [...this.#standing]
       .filter(([partition, { point, since }]) => now > since + stalledAfterMs && pointOf(partition) === point)
-      .map(([{ place }, { since }]) => `${place.topic} ${place.partition} has finished no message for ${secondsSince(since)} s`)
-      .sort()
-      .join("; ");
+      .map(([{ place }, { since }]) => `${place.topic} ${place.partition} has finished no message for ${secondsSince(since)} s`);
+    const unfetched = this.#idle
+      .filter(({ gate }) => now > gate.expectedSince + (gate.hasPosition ? stalledAfterMs : Math.min(stalledAfterMs, POSITION_MS)))
+      .map(({ place, gate: { expectedSince, fault } }) => {
+        return `${place.topic} ${place.partition} has got no records from Kafka for ${secondsSince(expectedSince)} s${fault && `: ${fault}`}`;
+      });
+    const { rebalancingSince } = this.joinState;
+    const rejoining = now > rebalancingSince + stalledAfterMs ? [`the consumer has been rejoining its group for ${secondsSince(rebalancingSince)} s`] : [];
+    const reason = this.#unread || [...rejoining, ...unfinished.sort(), ...unfetched.sort()].join("; ");
     return { alive: true, ready: true, progressing: !reason, reason };
   }
 

@@ -16,6 +16,8 @@ const MOST_HELD = 32_000_000;
 interface Scheduling {
   readonly processor: { isOwn(record: Rec): boolean };
   readonly throttle: { readonly isFailing: boolean };
+  readonly mostKeys: number;
+  add(partition: KeyedPartition): void;
   offer(partition: KeyedPartition): void;
   forget(partition: KeyedPartition): void;
 }
@@ -44,7 +46,8 @@ export class KeyedPartition implements AssignedPartition {
     readonly gate: DamageGate,
     inherited: Progress | undefined,
   ) {
-    this.backlog = new Backlog(inherited, (record) => scheduler.processor.isOwn(record));
+    this.backlog = new Backlog(inherited, (record) => scheduler.processor.isOwn(record), () => scheduler.mostKeys);
+    scheduler.add(this);
     // Each key listens while it waits for `watch` or for a dead letter queue.
     setMaxListeners(Infinity, this.gone);
   }

@@ -9,14 +9,18 @@
 import { NO_OFFSET } from "./commitPace";
 import { nameOf } from "./fetching";
 import type { KeyedPartition } from "./keyedPartition";
-import { type Commit, commitsOf, type KafkaConsumer, type Log, NOTE_TOO_LARGE, type TopicPartition } from "./librdkafka";
-import { type Progress, readNote, writeNote } from "./progressNote";
+import { type Commit, commitsOf, type KafkaConsumer, type Log, NOTE_TOO_LARGE } from "./librdkafka";
+import { BUDGET, keysPerNote, MOST_KEYS, type Progress, writeNote } from "./progressNote";
 
 /** Writing a note takes time, so it is not done for each message. */
 const STORE_MS = 100;
-const INHERIT_MS = 10_000;
 /** A closing consumer waits for this answer. */
 const CONFIRM_MS = 2_000;
+/** How librdkafka logs that a note, or a whole commit, is too large, and the brokers' setting for that. */
+const SIZE_ADVICE = [
+  [NOTE_TOO_LARGE, "offset.metadata.max.bytes to at least 4096"],
+  ["Commit offset data size is not valid", "message.max.bytes to at least 1048588"],
+] as const;
 
 /** What is known of one partition's commits. */
 interface State {
@@ -30,7 +34,8 @@ interface State {
 
 export class NotingCommits {
   readonly #states = new Map<KeyedPartition, State>();
-  #areNotesRefused = false;
+  /** Of each note; 0 once the brokers have refused one. */
+  #mostKeys = MOST_KEYS;
   #storeAt = 0;
   #commitAt = 0;
   #confirming: Promise<void> | undefined;
@@ -40,20 +45,14 @@ export class NotingCommits {
     private readonly log: Log,
   ) {}
 
-  /** Returns what the partitions' earlier consumers have finished, by `nameOf`. */
-  async inherited(consumer: KafkaConsumer, places: TopicPartition[]): Promise<Map<string, Progress>> {
-    try {
-      const commits = await commitsOf(consumer, places, INHERIT_MS);
-      return new Map(commits.map((commit) => [nameOf(commit), readNote(commit.offset, commit.metadata)]));
-    } catch (error) {
-      this.log(4, `finished messages may be repeated: the group's commits are unknown: ${String(error)}`);
-      return new Map();
-    }
+  /** What librdkafka has got to commit. */
+  get stored(): Commit[] {
+    return [...this.#states].flatMap(([{ isDeleted }, { stored }]) => (stored && !isDeleted ? [stored] : []));
   }
 
   /** Begins to store a partition's progress. */
   add(partition: KeyedPartition, inherited: Progress | undefined): void {
-    const confirmed = inherited && this.#commitOf(partition, inherited);
+    const confirmed = inherited && commitOf(partition, inherited, this.#mostKeys);
     this.#states.set(partition, { stored: undefined, confirmed, highest: inherited?.offset ?? -1, isLeftOut: false });
   }
 
@@ -66,31 +65,32 @@ export class NotingCommits {
 
   /** Takes a line of librdkafka's log. */
   note(line: string): void {
-    if (this.#areNotesRefused || !line.includes(NOTE_TOO_LARGE)) return;
-    this.#areNotesRefused = true;
+    const advice = SIZE_ADVICE.find(([refusal]) => line.includes(refusal))?.[1];
+    if (!advice || !this.#mostKeys) return;
+    this.#mostKeys = 0;
     this.log(
       4,
       "the brokers refuse the note of finished messages, so a restart repeats all messages behind the oldest unfinished " +
-        "one: set their offset.metadata.max.bytes to at least 4096, its default",
+        `one: set their ${advice}, its default`,
     );
   }
 
   /** Stores and commits what is due. While the consumer rests from commits, it withdraws what it has stored. */
-  storeIfDue(consumer: KafkaConsumer, isResting: boolean): void {
+  storeIfDue(consumer: KafkaConsumer, isResting: boolean, isRebalancing = false): void {
     const now = performance.now();
     if (now < this.#storeAt) return;
     this.#storeAt = now + STORE_MS;
     this.store(consumer, isResting);
-    if (!this.intervalMs || now < this.#commitAt || this.#confirming) return;
+    if (!this.intervalMs || now < this.#commitAt || this.#confirming || isRebalancing) return;
     this.#commitAt = now + this.intervalMs;
     this.#confirming = this.#commitNotes(consumer).finally(() => (this.#confirming = undefined));
   }
 
   /** Gives librdkafka the offsets and notes to commit. A store without a note removes the one before. */
   store(consumer: KafkaConsumer, withdraws = false): void {
+    const commits = withdraws ? undefined : this.#fittingCommits();
     for (const [partition, state] of this.#states) {
-      const progress = withdraws ? undefined : partition.backlog.progress();
-      const commit = progress && this.#commitOf(partition, progress);
+      const commit = commits?.get(partition);
       if (partition.isDeleted || isSame(commit, state.stored)) continue;
       state.stored = commit;
       state.isLeftOut = commit !== undefined && commit.offset <= state.highest;
@@ -127,10 +127,21 @@ export class NotingCommits {
     }
   }
 
-  #commitOf({ place: { topic, partition } }: KeyedPartition, progress: Progress): Commit {
-    const metadata = this.#areNotesRefused ? "" : writeNote(progress);
-    return { topic, partition, offset: progress.offset, ...(metadata && { metadata }) };
+  /** Cuts the notes if they exceed their budget, as those of members with fewer partitions can. */
+  #fittingCommits(mostKeys = this.#mostKeys): Map<KeyedPartition, Commit> {
+    const commits = new Map<KeyedPartition, Commit>();
+    for (const partition of this.#states.keys()) {
+      const progress = partition.backlog.progress();
+      if (progress) commits.set(partition, commitOf(partition, progress, mostKeys));
+    }
+    const bytes = [...commits.values()].reduce((sum, { metadata = "" }) => sum + metadata.length, 0);
+    return bytes > BUDGET ? this.#fittingCommits(keysPerNote(commits.size)) : commits;
   }
+}
+
+function commitOf({ place: { topic, partition } }: KeyedPartition, progress: Progress, mostKeys: number): Commit {
+  const metadata = writeNote(progress, mostKeys);
+  return { topic, partition, offset: progress.offset, ...(metadata && { metadata }) };
 }
 
 function isSame(left: Commit | undefined, right: Commit | undefined): boolean {

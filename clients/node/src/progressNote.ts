@@ -7,6 +7,10 @@
 
 /** So many fit into the 4,096 bytes that Kafka allows for a commit's metadata. */
 export const MOST_KEYS = 370;
+/** Bytes for all notes of a consumer. Kafka writes a commit as one batch, by default of at most 1 MiB. */
+export const BUDGET = 400_000;
+/** Bytes of a note besides its keys, at most. */
+const FRAME = 50;
 /** The distance of a key's first unfinished message from the committed offset, and the key's hash. */
 const ENTRY_BYTES = 8;
 const FARTHEST = 2 ** 32 - 1;
@@ -46,13 +50,19 @@ export function keyHash(key: Buffer | null, offset: number): number {
   return ~crc >>> 0;
 }
 
+/** How many keys each note may list, so that those of so many partitions fit into `BUDGET`. */
+export function keysPerNote(partitions: number): number {
+  const base64Bytes = Math.floor(BUDGET / Math.max(1, partitions)) - FRAME;
+  return Math.max(0, Math.min(MOST_KEYS, Math.floor((base64Bytes * 3) / 4 / ENTRY_BYTES)));
+}
+
 /** Returns a commit's metadata; empty if the offset says everything. What does not fit counts as unread. */
-export function writeNote(progress: Progress): string {
+export function writeNote(progress: Progress, mostKeys = MOST_KEYS): string {
   const { offset } = progress;
   const entries = [...progress.unfinished].map(([hash, first]) => ({ hash, first }));
   entries.sort((left, right) => left.first - right.first || left.hash - right.hash);
-  const doneTo = Math.min(progress.doneTo, offset + FARTHEST, entries[MOST_KEYS]?.first ?? Infinity);
-  if (doneTo <= offset) return "";
+  const doneTo = Math.min(progress.doneTo, offset + FARTHEST, entries[mostKeys]?.first ?? Infinity);
+  if (doneTo <= offset || !mostKeys) return "";
   const listed = entries.filter(({ first }) => first < doneTo);
   const bytes = Buffer.alloc(listed.length * ENTRY_BYTES);
   listed.forEach(({ hash, first }, index) => {

@@ -5,8 +5,8 @@
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 
-import { startsAtBeginning, withStarts } from "./addedPartitions";
-import { CommitPace, NO_OFFSET } from "./commitPace";
+import { Assignment } from "./assignment";
+import { commit, CommitPace } from "./commitPace";
 import { CutOffWatcher, REFRESH } from "./cutOffBroker";
 import { CORRUPT_MESSAGE, DamageGate, fetchIn, isDamage, RUNBOOK } from "./damage";
 import { handOut, handOutDamage, nameOf, pauseOrResume, receive } from "./fetching";
@@ -15,6 +15,7 @@ import { KeyedPartition } from "./keyedPartition";
 import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
 import type { KafkaConsumer, Log, TopicPartition } from "./librdkafka";
+import { LogEnds } from "./logEnds";
 import { NotingCommits } from "./notingCommits";
 import { type AssignedPartition, Partition } from "./partition";
 import type { Progress } from "./progressNote";
@@ -22,6 +23,8 @@ import { recreatedTopic, withTopicLog } from "./recreatedTopics";
 import { hiddenTopics, refusedConsumer } from "./refusals";
 import { Scheduler } from "./scheduler";
 import { Signal } from "./signal";
+import { startsAtBeginning } from "./startOffsets";
+import { endsBefore, LEAVE_MS, STOP_MS } from "./stopping";
 import type { KafkaError, Reader, Settings, Take, TakeBatches } from "./transport";
 
 const REVOKE_PARTITIONS = -174;
@@ -36,32 +39,26 @@ const PATIENCE_MS = 300_000;
 const STATISTICS_MS = 2_000;
 /** How long a closing consumer is given to tell of another change. */
 const LAST_CHANGE_MS = 50;
-
-/** What the group has decided. librdkafka waits until it is carried out. */
-interface Change {
-  isRevoked: boolean;
-  places: TopicPartition[];
-  isReady: boolean;
-  /** What earlier consumers have finished in the assigned partitions; only for `concurrency`. */
-  inherited?: Map<string, Progress>;
-}
+/** How long a stop waits for the end of a rebalance. Members hear of one within a heartbeat, 3 s. */
+const SETTLE_MS = 4_500;
+const SETTLE_TURN_MS = 20;
 
 export class LibrdkafkaReader implements Reader {
+  /** When a stop ends, whatever it waits for; a time of `performance.now`. */
+  deadline = Infinity;
+  /** Whether the stop has left a handler or a request hanging. */
+  isAbandoned = false;
   #consumer: KafkaConsumer;
   readonly #brokers = new BrokerWatcher();
   readonly #cutOff: CutOffWatcher;
   readonly #commitPace: CommitPace;
   readonly #vitals: Vitals;
-  /** Stores the offsets of a consumer that has `concurrency`. */
-  #notes: NotingCommits | undefined;
-  /** The number of partitions that each topic had at the start. */
-  #partitionCounts = new Map<string, number>();
+  readonly #assignment: Assignment;
+  readonly #logEnds = new LogEnds();
   /** Why the consumer must be replaced. While there is a reason, its records are not handed out. */
   readonly #replacementReasons = new Set<string>();
   #isDisconnecting = false;
   #release: NodeJS.Timeout | undefined;
-  readonly #partitions = new Map<string, AssignedPartition>();
-  readonly #changes: Change[] = [];
   /** Where partitions end for now, as told with the records that were asked for last. */
   readonly #ends: Required<TopicPartition>[] = [];
   readonly #news = new Signal();
@@ -72,24 +69,43 @@ export class LibrdkafkaReader implements Reader {
   #asked: Promise<string[]> | undefined;
   #stopping: Promise<void> | undefined;
   #isOver = false;
+  #hasFailed = false;
   #complaint = "";
   #end!: () => void;
   #fail!: (error: unknown) => void;
   readonly #ended = new Promise<void>((resolve, reject) => {
     this.#end = resolve;
-    this.#fail = reject;
+    this.#fail = (error) => {
+      this.#hasFailed = true;
+      reject(error);
+    };
   });
 
   /** A SettingsError if librdkafka does not take the settings. */
   constructor(
     private readonly settings: Settings,
     private readonly log: Log,
+    private readonly stopTimeoutMs = STOP_MS,
   ) {
     this.#consumer = this.#createConsumer();
     this.#cutOff = new CutOffWatcher(Number(settings[REFRESH]));
     this.#commitPace = new CommitPace(this.#commitIntervalMs);
-    this.#vitals = new Vitals(STATISTICS_MS, this.#patienceMs);
+    this.#vitals = new Vitals(STATISTICS_MS, this.#patienceMs, this.#commitPace.joinState);
+    this.#assignment = new Assignment({
+      settings,
+      log,
+      vitals: this.#vitals,
+      patienceMs: this.#patienceMs,
+      isStopping: () => this.#stopping !== undefined,
+      create: (place, inherited) => this.#createPartition(place, inherited),
+      wake: () => this.#news.give(),
+      complain: (error) => this.#complain(error),
+    });
     this.#ended.catch(() => undefined);
+  }
+
+  get #partitions(): Map<string, AssignedPartition> {
+    return this.#assignment.partitions;
   }
 
   get #patienceMs(): number {
@@ -115,7 +131,7 @@ export class LibrdkafkaReader implements Reader {
     });
     consumer.on("event.log", ({ message }) => {
       this.#commitPace.note(message);
-      this.#notes?.note(message);
+      this.#assignment.notes?.note(message);
       const fetch = fetchIn(message);
       if (fetch) this.#partitions.get(nameOf(fetch))?.gate.noteFetch(fetch);
       const topic = recreatedTopic(message);
@@ -135,8 +151,8 @@ export class LibrdkafkaReader implements Reader {
   /** Those of these topics that cannot be seen. Waits until a broker answers. */
   hidden(topics: string[]): Promise<string[]> {
     return this.#answer(async () => {
-      this.#partitionCounts = await librdkafka.topicsOf(this.#consumer, ANSWER_MS);
-      return topics.filter((topic) => !this.#partitionCounts.has(topic));
+      this.#assignment.counts = await librdkafka.topicsOf(this.#consumer, ANSWER_MS);
+      return topics.filter((topic) => !this.#assignment.counts.has(topic));
     });
   }
 
@@ -149,7 +165,7 @@ export class LibrdkafkaReader implements Reader {
   }
 
   async run(topics: string[], take: Take | TakeBatches | Scheduler): Promise<void> {
-    if (take instanceof Scheduler) this.#notes = new NotingCommits(this.#commitIntervalMs, this.log);
+    if (take instanceof Scheduler) this.#assignment.notes = new NotingCommits(this.#commitIntervalMs, this.log);
     this.#take = take;
     this.#topics = topics;
     this.#consumer.subscribe(topics);
@@ -166,28 +182,58 @@ export class LibrdkafkaReader implements Reader {
   }
 
   async #leave(): Promise<void> {
-    await Promise.all([...this.#partitions.values()].map((partition) => partition.leave()));
-    this.#isOver = true;
-    this.#news.give();
-    this.#rested.give();
-    await Promise.all([this.#looping, this.#asked]);
-    await this.#disconnect();
+    this.deadline = performance.now() + this.stopTimeoutMs + LEAVE_MS;
+    if (!(await endsBefore(this.deadline - LEAVE_MS, this.#assignment.leave()))) {
+      this.isAbandoned = true;
+      this.log(4, "the consumer stops before its handler has ended: that message will be processed again");
+    }
+    if (!(await endsBefore(this.deadline, this.#close()))) {
+      this.isAbandoned = true;
+      this.log(4, "the consumer ends before Kafka has answered: its last messages may be repeated, and the group may wait for it until session.timeout.ms");
+    }
     this.#end();
   }
 
-  /** Closes the consumer once all handlers have ended. Pending rebalances come first, or closing would never end. */
+  async #close(): Promise<void> {
+    await this.#settle();
+    this.#isOver = true;
+    this.#goOn();
+    await Promise.all([this.#looping, this.#asked]);
+    await this.#disconnect();
+  }
+
+  /** Stays in the group until a last commit can succeed. */
+  async #settle(): Promise<void> {
+    const { joinState } = this.#commitPace;
+    if (this.#hasFailed || !this.#consumer.isConnected() || this.#isDisconnecting) return;
+    if (joinState.isRebalancing) {
+      // If the rebalance goes on, this times out, and librdkafka repeats it on a new connection.
+      this.#assignment.store(this.#consumer);
+      commit(this.#consumer, this.#assignment.stored);
+    }
+    const deadline = Math.min(performance.now() + SETTLE_MS, this.deadline - LEAVE_MS / 2);
+    while (!joinState.isSettled && !this.#hasFailed && performance.now() < deadline) await sleep(SETTLE_TURN_MS);
+  }
+
+  /** Closes the consumer, after the wait for its handlers. Pending rebalances come first, or closing would never end. */
   async #disconnect(): Promise<void> {
-    await this.#cutOff.finish();
-    await this.#notes?.finish();
+    await Promise.all([this.#cutOff.finish(), this.#logEnds.finish(), this.#assignment.notes?.finish()]);
     // The binding tells of a change only after the records that came with it.
     await nextTurn();
-    await this.#findStarts();
-    this.#carryOut();
-    this.#store();
+    await this.#assignment.carryOut(this.#consumer, false);
+    this.#assignment.store(this.#consumer);
+    this.#leaveIfIdle();
     this.#isDisconnecting = true;
     await librdkafka.stop(this.#consumer);
     this.#isDisconnecting = false;
     clearTimeout(this.#release);
+  }
+
+  /** librdkafka 2.16 closes a cooperative member without partitions, and does not leave its group. A static member is meant to stay. */
+  #leaveIfIdle(): void {
+    const consumer = this.#consumer as KafkaConsumer & { assignments(): TopicPartition[]; unsubscribe(): void };
+    const isCooperative = String(this.settings["partition.assignment.strategy"]).includes("cooperative");
+    if (isCooperative && !this.settings["group.instance.id"] && consumer.isConnected() && !consumer.assignments().length) consumer.unsubscribe();
   }
 
   /**
@@ -218,10 +264,10 @@ export class LibrdkafkaReader implements Reader {
       if (error) this.#onError(error);
       if (records.length) this.#cutOff.postpone();
       else if (this.#topics.length) this.#cutOff.askIfDue(() => librdkafka.errorsOf(this.#consumer, this.#topics, ANSWER_MS));
-      await this.#findStarts();
-      this.#carryOut();
-      if (this.#notes) this.#notes.storeIfDue(this.#consumer, this.#commitPace.isResting);
-      else this.#store(this.#commitPace.isResting);
+      await this.#assignment.carryOut(this.#consumer, performance.now() < this.deadline - LEAVE_MS);
+      this.#store();
+      if (this.#assignment.isUnread) this.#replacementReasons.add("the group's committed offsets are still unknown");
+      if (!this.#stopping) this.#logEnds.askIfDue(this.#consumer, this.#partitions);
       this.#vitals.noteTurn(this.#partitions.values());
       // Records that wait for long cost more than they need, so the next ones come when a partition has none left.
       await (records.length ? this.#rested : this.#news).wait(REST_MS);
@@ -255,16 +301,14 @@ export class LibrdkafkaReader implements Reader {
   /** Goes on with a consumer that starts from `bootstrap.servers` and the committed offsets. */
   async #reconnect(): Promise<void> {
     for (const reason of this.#replacementReasons) this.log(4, `${reason}, and another consumer takes over`);
-    await Promise.all([...this.#partitions.values()].map((partition) => partition.leave()));
+    await this.#assignment.leave();
     await this.#disconnect();
     this.#replacementReasons.clear();
-    this.#partitions.clear();
-    this.#notes?.keep(this.#partitions);
-    this.#changes.length = 0;
+    this.#assignment.clear();
     this.#ends.length = 0;
     this.#consumer = this.#createConsumer();
     await librdkafka.start(this.#consumer, this.settings, this.log, this.#fail);
-    this.#consumer.subscribe(this.#topics);
+    if (!this.#stopping) this.#consumer.subscribe(this.#topics);
   }
 
   /** Asks until a broker answers; nothing if the reader ends before. */
@@ -301,74 +345,16 @@ export class LibrdkafkaReader implements Reader {
     }
   }
 
-  /** Gives the added partitions of waiting assignments their first offset, and reads the notes of earlier consumers. */
-  async #findStarts(): Promise<void> {
-    for (const change of this.#changes) {
-      if (change.isRevoked || change.isReady) continue;
-      if (!startsAtBeginning(this.settings)) change.places = await withStarts(this.#consumer, change.places, this.#partitionCounts);
-      if (this.#notes && !this.#stopping) change.inherited = await this.#notes.inherited(this.#consumer, change.places);
-      change.isReady = true;
-    }
-  }
-
-  /** Gives librdkafka the offsets to commit, or withdraws them. */
-  #store(withdraws = false): void {
-    if (this.#notes) return this.#notes.store(this.#consumer, withdraws);
-    const wanted = (partition: Partition): number | undefined => (withdraws ? undefined : partition.next);
-    const done = [...this.#partitions.values()].filter(
-      (partition): partition is Partition => partition instanceof Partition && wanted(partition) !== partition.stored && !partition.isDeleted,
-    );
-    if (!done.length) return;
-    for (const partition of done) partition.stored = wanted(partition);
-    try {
-      this.#consumer.offsetsStore(done.map(({ place, stored }) => ({ ...place, offset: stored ?? NO_OFFSET })));
-    } catch (error) {
-      // One has just gone elsewhere: who has it now does its last records again.
-      this.log(7, String(error));
-    }
+  #store(): void {
+    const { isResting, joinState } = this.#commitPace;
+    if (this.#assignment.notes) this.#assignment.notes.storeIfDue(this.#consumer, isResting, joinState.isRebalancing);
+    else this.#assignment.store(this.#consumer, isResting);
+    this.#commitPace.commitLower(this.#consumer, () => this.#assignment.stored);
   }
 
   #onRebalance(isRevoked: boolean, places: TopicPartition[]): void {
-    if (this.#isDisconnecting) {
-      this.#releaseAllSoon();
-      return;
-    }
-    const change = { isRevoked, places, isReady: !isRevoked && !this.#notes && startsAtBeginning(this.settings) };
-    this.#changes.push(change);
-    if (!isRevoked) {
-      this.#vitals.noteMember();
-      this.#news.give();
-      return;
-    }
-    const leaving = places.map((place) => this.#partitions.get(nameOf(place))?.leave());
-    const isTooLong = sleep(this.#patienceMs, true, { ref: false });
-    void Promise.race([Promise.all(leaving), isTooLong]).then((ended) => {
-      if (ended === true) this.log(4, "a partition goes before its handler has ended: its message will be processed again");
-      change.isReady = true;
-      this.#news.give();
-    });
-  }
-
-  /** Between two questions for records, so that none from before a change comes after it. */
-  #carryOut(): void {
-    while (this.#changes[0]?.isReady) {
-      const { isRevoked, places, inherited } = this.#changes.shift()!;
-      const isCooperative = this.#consumer.rebalanceProtocol() === "COOPERATIVE";
-      if (isRevoked) {
-        this.#store();
-        for (const place of places) this.#partitions.delete(nameOf(place));
-        this.#notes?.keep(this.#partitions);
-        if (isCooperative) this.#consumer.incrementalUnassign(places);
-        else this.#consumer.unassign();
-      } else {
-        for (const place of places) this.#partitions.set(nameOf(place), this.#createPartition(place, inherited?.get(nameOf(place))));
-        // A partition that was paused when it was revoked returns paused. Resume it before the assignment: afterwards,
-        // the call races with the start of its fetcher, and librdkafka may drop either one.
-        if (places.length) this.#consumer.resume(places);
-        if (isCooperative) this.#consumer.incrementalAssign(places);
-        else this.#consumer.assign(places);
-      }
-    }
+    if (this.#isDisconnecting) this.#releaseAllSoon();
+    else this.#assignment.noteChange(isRevoked, places);
   }
 
   #createPartition(place: TopicPartition, inherited: Progress | undefined): AssignedPartition {
@@ -376,7 +362,7 @@ export class LibrdkafkaReader implements Reader {
     const goOn = (): void => this.#goOn();
     if (!(this.#take instanceof Scheduler)) return new Partition(place, this.#take, goOn, this.#partitions, gate);
     const partition = new KeyedPartition(place, this.#take, goOn, gate, inherited);
-    this.#notes?.add(partition, inherited);
+    this.#assignment.notes?.add(partition, inherited);
     return partition;
   }
 

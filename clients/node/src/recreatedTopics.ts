@@ -10,9 +10,9 @@ import type { Settings } from "./transport";
 /** An id that is not known yet is zero, which Base64 writes as 22 times A. */
 const CHANGED_ID = /Topic (\S+) changed id from (?!A{22})\S+ to (?!A{22})/;
 
-/** Adds the debug logs about topics and, for damage.ts, about messages to a consumer's settings. */
+/** Adds the debug logs about topics, messages (for damage.ts) and the group (for joinState.ts) to a consumer's settings. */
 export function withTopicLog(settings: Settings): Settings {
-  return { ...settings, debug: [settings["debug"], "topic,msg"].filter(Boolean).join(",") };
+  return { ...settings, debug: [settings["debug"], "topic,msg,cgrp"].filter(Boolean).join(",") };
 }
 
 /** The topic that a line of that log shows to be recreated, if any. */

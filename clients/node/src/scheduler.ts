@@ -3,6 +3,7 @@
 import { RegistryError } from "./errors";
 import type { KeyedPartition } from "./keyedPartition";
 import type { Failure, Processor } from "./processor";
+import { keysPerNote, MOST_KEYS } from "./progressNote";
 import { type Job, Schedule } from "./schedule";
 import type { Throttle } from "./throttle";
 
@@ -12,6 +13,9 @@ const TICK_MS = 100;
 const TURN_MS = 10;
 
 export class Scheduler {
+  /** How many keys of each partition may be open: as many as its note can list. */
+  mostKeys = MOST_KEYS;
+  readonly #partitions = new Set<KeyedPartition>();
   readonly #schedule: Schedule<KeyedPartition>;
   #timer: NodeJS.Timeout | undefined;
   #wakesAt = Infinity;
@@ -25,6 +29,12 @@ export class Scheduler {
     this.#schedule = new Schedule(throttle);
   }
 
+  /** Counts an assigned partition. */
+  add(partition: KeyedPartition): void {
+    this.#partitions.add(partition);
+    this.#shareNotes();
+  }
+
   /** Looks at a partition that has new records. */
   offer(partition: KeyedPartition): void {
     this.#schedule.offer(partition);
@@ -34,6 +44,12 @@ export class Scheduler {
   /** Drops the messages of a revoked partition. */
   forget(partition: KeyedPartition): void {
     this.#schedule.forget(partition);
+    this.#partitions.delete(partition);
+    this.#shareNotes();
+  }
+
+  #shareNotes(): void {
+    this.mostKeys = Math.max(1, keysPerNote(this.#partitions.size));
   }
 
   #startCalls(): void {

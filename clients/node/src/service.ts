@@ -20,6 +20,7 @@ import { notCallback } from "./results";
 import { BATCH_DEFAULTS, batchFaults, type BatchOptions, boundsOf, notRules, RULE_OPTIONS, ruleFaults, type RuleOptions, rulesOf } from "./rules";
 import { Scheduler } from "./scheduler";
 import { check, type Connection, connection, ofConsumer, ofLetters, type RegistryAddress } from "./settings";
+import { endProcessAfter, endsBefore, STOP_MS } from "./stopping";
 import { Throttle } from "./throttle";
 import { loadTracing, tracedIf } from "./tracing";
 import type { Settings, Take, TakeBatches } from "./transport";
@@ -37,11 +38,16 @@ export interface Options extends RuleOptions {
   plain?: boolean;
   /** Whether handlers get text for decimals, and Dates for dates and times. */
   logicalTypes?: boolean;
+  /**
+   * How long a stop waits for the handler's current calls. A message that takes longer is read again. The consumer ends
+   * at most 2 s later, also if Kafka hangs. Default: 7,000.
+   */
+  stopTimeoutMs?: number;
   /** By kafkajs's names, such as `sessionTimeout`. */
   consumer?: Omit<ConsumerConfig, "groupId">;
 }
 
-const DEFAULTS = { logicalTypes: false, plain: false };
+const DEFAULTS = { logicalTypes: false, plain: false, stopTimeoutMs: STOP_MS };
 const HEALTH_DEFAULTS = { stalledAfterMs: 60_000 };
 const OPTIONS = [...RULE_OPTIONS, ...Object.keys(DEFAULTS), "schemaRegistry", "consumer"];
 
@@ -73,6 +79,7 @@ export class ErrorHandlingService {
       ...faultsOf(() => check(kafka)),
       ...ruleFaults(options),
       ...(options.plain && options.logicalTypes ? ["logicalTypes has no effect with plain: true: remove one of them"] : []),
+      ...((options.stopTimeoutMs ?? 0) >= 0 ? [] : [`stopTimeoutMs must be at least 0, got ${options.stopTimeoutMs}`]),
       ...faultsOf(() => options.tracing && loadTracing()),
       ...faultsOf(() => translated(options.consumer ?? {})),
       ...faultsOf(() => (this.#connection = connection(kafka, options.schemaRegistry))),
@@ -107,9 +114,13 @@ export class ErrorHandlingService {
   }
 
   async #run(names: string[], groupId: string, handling: Handling, batches: BatchOptions): Promise<void> {
-    const { logicalTypes, plain = false, consumer = {} } = this.#options;
+    const { logicalTypes, plain = false, stopTimeoutMs, consumer = {} } = this.#options;
     const rules = rulesOf(this.#options);
-    const stop = (): void => void this.stop();
+    let received: NodeJS.Signals | undefined;
+    const stop = (signal: NodeJS.Signals): void => {
+      received = signal;
+      void this.stop();
+    };
     let letters: LibrdkafkaWriter | undefined;
     let reader: LibrdkafkaReader | undefined;
     this.#hasStarted = true;
@@ -119,7 +130,7 @@ export class ErrorHandlingService {
       const kafka = { ...(rules.service && { "client.id": rules.service }), ...given };
       const codec = new Reading(new Codec(registry, undefined, logicalTypes, this.#stopped.signal), plain);
       letters = rules.enableDLQ ? new LibrdkafkaWriter(ofLetters(kafka), log) : undefined;
-      reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log);
+      reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log, stopTimeoutMs);
       const absent = new Set<string>();
       const traced = tracedIf(this.#options.tracing, handling, groupId);
       const take = takerOf({ ...rules, ...traced, codec, letters, absent, breaker: this.#breaker, group: groupId }, batches, rules.breaker);
@@ -137,7 +148,9 @@ export class ErrorHandlingService {
       process.off("SIGTERM", stop).off("SIGINT", stop);
       await reader?.stop();
       if (!(reader && this.#readers.delete(reader))) this.#starting--;
-      await letters?.close();
+      // A message whose dead letter is not acknowledged is read again.
+      const isClosed = await endsBefore(reader?.deadline ?? Infinity, letters?.close());
+      if (received && reader && (reader.isAbandoned || !isClosed)) endProcessAfter(reader.deadline, received);
     }
   }
 
@@ -156,7 +169,7 @@ export class ErrorHandlingService {
     return this.#hasStarted && !states.length ? notAlive("the consumer was stopped") : worstOf(states);
   }
 
-  /** Lets `consume` end after the messages at hand, and waits for that. It waits 5 s at most for a handler that has called it. */
+  /** Lets `consume` end after the messages at hand, and waits for that, within `stopTimeoutMs` and 2 s. It waits 5 s at most for a handler that has called it. */
   async stop(): Promise<void> {
     this.#stopped.abort();
     const ended = Promise.all([...this.#readers].map((reader) => reader.stop()));

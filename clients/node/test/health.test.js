@@ -3,7 +3,9 @@ const assert = require("node:assert/strict");
 const { after, before, describe, test } = require("node:test");
 
 const { ErrorHandlingService, Producer, SettingsError } = require("../dist");
+const { DamageGate } = require("../dist/damage");
 const { Vitals } = require("../dist/health");
+const { JoinState } = require("../dist/joinState");
 const { cluster } = require("./cluster");
 const { until } = require("./until");
 
@@ -32,7 +34,8 @@ describe("health", { concurrency: true }, () => {
     const ended = service.consume("idle", "life", () => undefined);
     assert.deepEqual(service.health(), { alive: true, ready: false, progressing: false, reason: "the consumer has not joined its group yet" });
     await until("it is ready", () => service.health().ready);
-    assert.deepEqual(service.health({ stalledAfterMs: 0 }), WELL);
+    await until("it is idle", () => service.health({ stalledAfterMs: 0 }).progressing);
+    assert.deepEqual(service.health(), WELL);
     void service.stop();
     assert.deepEqual(service.health(), { alive: true, ready: false, progressing: false, reason: "the consumer is stopping" });
     await ended;
@@ -86,9 +89,40 @@ describe("health", { concurrency: true }, () => {
   });
 });
 
+test("a partition is not progressing without a position, with lag and no records, or in an endless rebalance", (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const [place, warnings] = [{ topic: "t", partition: 0 }, []];
+  const gate = new DamageGate(place, (_, line) => warnings.push(line));
+  const joinState = new JoinState();
+  const vitals = new Vitals(2000, 300_000, joinState);
+  const reasonAt = (time) => {
+    now = time;
+    vitals.noteMember();
+    vitals.noteTurn([{ place, gate }]);
+    gate.warnOfSilence(false);
+    return vitals.health(60_000, false).reason;
+  };
+
+  assert.equal(reasonAt(5_000), "");
+  gate.noteLogEnd("Timed out");
+  assert.match(reasonAt(11_000), /^t 0 .*Timed out/);
+  reasonAt(70_000);
+  assert.deepEqual(warnings.map((line) => /Timed out/.test(line)), [true]);
+  gate.admitEnd(7);
+  gate.noteLogEnd(7);
+  assert.equal(reasonAt(200_000), "");
+  gate.noteLogEnd(8);
+  assert.match(reasonAt(261_000), /^t 0 /);
+  gate.admitEnd(8);
+  joinState.note('Group "g" changed join state steady -> init (state up)');
+  assert.equal(reasonAt(270_000), "");
+  assert.match(reasonAt(330_000), /rejoining/);
+});
+
 test("a member is ready through a rebalance, but not long without its coordinator, and dead without its loop", () => {
   let now = 0;
-  const vitals = new Vitals(2000, 300_000, () => now);
+  const vitals = new Vitals(2000, 300_000, new JoinState(), () => now);
   const reasonAt = (time, state, joinState) => {
     now = time;
     vitals.noteStatistics(statistics(state, joinState));

@@ -72,6 +72,38 @@ test("a note is committed again until the group has it", async (t) => {
   assert.deepEqual(sent.map(({ metadata }) => readNote(0, metadata).doneTo), [2, 2, 2]);
 });
 
+test("no note is committed during a rebalance", async () => {
+  const { commits, consumer, sent, stored } = waitingPartition(() => true);
+
+  commits.storeIfDue(consumer, false, true);
+  await commits.finish();
+
+  assert.deepEqual([stored.length, sent], [1, []]);
+});
+
+for (const count of [300, 10_000]) {
+  test(`the notes of ${count} partitions fit into one commit, and call no waiting message finished`, () => {
+    const progress = { offset: 0, doneTo: 1000, unfinished: new Map(Array.from({ length: MOST_KEYS }, (_, index) => [index, index])) };
+    const [commits, stored] = [new NotingCommits(1, () => undefined), []];
+    const small = { ...progress, unfinished: new Map([...progress.unfinished].slice(0, count > 1000 ? 5 : MOST_KEYS)) };
+    for (let partition = 0; partition < count; partition++) commits.add({ place: { topic: "t", partition }, backlog: { progress: () => small } });
+
+    commits.store({ offsetsStore: ([commit]) => stored.push(commit.metadata ?? "") });
+
+    assert.ok(stored.join("").length < 500_000);
+    const { doneTo, unfinished } = readNote(0, stored[0]);
+    assert.deepEqual([stored.length, doneTo], [count, unfinished.size]);
+  });
+}
+
+test("a commit that is too large as a whole gives the notes up", () => {
+  const { commits, warnings } = waitingPartition(() => false);
+
+  commits.note("Offset commit (manual) failed for 1/1 partition(s) in join-state steady: Broker: Commit offset data size is not valid");
+
+  assert.match(warnings[0], /message\.max\.bytes/);
+});
+
 test("notes that the brokers refuse are given up with one warning", async () => {
   const { commits, consumer, stored, warnings } = waitingPartition(() => false);
   const refusal = "Offset commit (manual) failed for 1/2 partition(s) in join-state steady: Success: t[0]@0(Broker: Offset metadata string too large)";

@@ -26,9 +26,15 @@ class Backlog:
     lists the open keys, so no further key begins while the note is full.
     """
 
-    def __init__(self, inherited: Progress | None, is_own: Callable[[Any], bool]) -> None:
+    def __init__(
+        self,
+        inherited: Progress | None,
+        is_own: Callable[[Any], bool],
+        most_keys: Callable[[], int] = lambda: MOST_KEYS,
+    ) -> None:
         """Drops the records that `inherited` calls finished, and those that are not for this group."""
         self._is_own = is_own
+        self._most_keys = most_keys
         self._queues: dict[bytes | int, deque[Any]] = {}
         self._open: dict[bytes | int, int] = {}
         """The offset of each open key's head."""
@@ -52,7 +58,7 @@ class Backlog:
     @property
     def can_begin(self) -> bool:
         """Whether `begin` has a record."""
-        return bool(self._continuing or (self._unopened and len(self._open) < MOST_KEYS))
+        return bool(self._continuing or (self._unopened and len(self._open) < self._most_keys()))
 
     @property
     def is_next_inherited(self) -> bool:

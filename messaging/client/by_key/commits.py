@@ -9,10 +9,10 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from confluent_kafka import KafkaError, KafkaException, TopicPartition
+from confluent_kafka import KafkaError
 
-from messaging.client.commit_pace import CommitPace, to_commit
-from messaging.client.partition import Partition, Partitions, Position
+from messaging.client.commit_pace import CommitPace, commit, stored_positions
+from messaging.client.partition import Partitions, Position
 from messaging.kafka import progress_note
 from messaging.kafka.progress_note import Progress
 
@@ -20,7 +20,11 @@ log = logging.getLogger("messaging.client")
 
 STORE_SECONDS = 0.1
 """Writing a note takes time, so it is not done for each message."""
-_ANSWER_SECONDS = 10.0
+_SIZE_ADVICE = {
+    KafkaError.OFFSET_METADATA_TOO_LARGE: "offset.metadata.max.bytes to at least 4096",
+    KafkaError.INVALID_COMMIT_OFFSET_SIZE: "message.max.bytes to at least 1048588",
+}
+"""The brokers' setting that a note, or a whole commit, exceeds."""
 _HARMLESS = (
     KafkaError._NO_OFFSET,  # noqa: SLF001 - librdkafka's own codes begin like this
     KafkaError.REBALANCE_IN_PROGRESS,
@@ -45,21 +49,15 @@ class NotingCommits(CommitPace):
         """The settings to add to the consumer's."""
         return {"on_commit": self._on_commit}
 
-    def inherited(self, consumer: Any, assigned: Sequence[Any]) -> dict[tuple[str, int], Progress]:
+    def inherited(self, commits: Sequence[Any]) -> dict[tuple[str, int], Progress]:
         """Returns what the partitions' earlier consumers have finished."""
-        places = [TopicPartition(place.topic, place.partition) for place in assigned]
-        for place in places:
-            self._confirmed.pop((place.topic, place.partition), None)
-        try:
-            commits = consumer.committed(places, _ANSWER_SECONDS) if places else []
-        except KafkaException as error:
-            log.warning("finished messages may be repeated: the group's commits are unknown: %s", error)
-            return {}
+        for each in commits:
+            self._confirmed.pop((each.topic, each.partition), None)
         self._confirm(commits)
         return {
-            (commit.topic, commit.partition): progress_note.read(commit.offset, commit.metadata)
-            for commit in commits
-            if commit.offset >= 0 and not commit.error
+            (each.topic, each.partition): progress_note.read(each.offset, each.metadata)
+            for each in commits
+            if each.offset >= 0
         }
 
     def store(self, consumer: Any, partitions: Partitions, *, is_last: bool = False) -> None:
@@ -68,25 +66,24 @@ class NotingCommits(CommitPace):
         if is_last or now >= self._store_at:
             self._store_at = now + STORE_SECONDS
             super().store(consumer, partitions, is_last=is_last)
-        if self._interval and not is_last and now >= self._commit_at:
+        if self._interval and not is_last and now >= self._commit_at and not self.join_state.is_rebalancing:
             self._commit_at = now + self._interval
-            self._commit_notes(consumer, partitions)
+            stored = stored_positions(partitions)
+            commit(consumer, {place: at for place, at in stored.items() if self._is_left_out(place, at)})
 
-    def _position(self, partition: Partition) -> Position | None:
-        position = partition.position()
-        return Position(position.offset) if position and self._are_notes_refused else position
-
-    def _commit_notes(self, consumer: Any, partitions: Partitions) -> None:
-        unsent = [
-            to_commit(place, stored)
-            for place, partition in partitions.items()
-            if (stored := partition.stored) and not partition.is_deleted and self._is_left_out(place, stored)
-        ]
-        if unsent:
-            try:
-                consumer.commit(offsets=unsent, asynchronous=True)
-            except KafkaException as error:
-                log.debug("a note is committed later: %s", error)
+    def _positions(self, partitions: Partitions) -> dict[tuple[str, int], Position]:
+        """Cuts the notes if they exceed their budget, as those of members with fewer partitions can."""
+        positions = super()._positions(partitions)
+        if self._are_notes_refused:
+            most_keys = 0
+        elif sum(len(note) for _, note in positions.values()) > progress_note.BUDGET:
+            most_keys = progress_note.keys_per_note(len(positions))
+        else:
+            return positions
+        return {
+            place: Position(offset, progress_note.read(offset, note).note(most_keys))
+            for place, (offset, note) in positions.items()
+        }
 
     def _is_left_out(self, place: tuple[str, int], stored: Position) -> bool:
         """Whether the group lacks a position, and librdkafka's own commits may not bring it."""
@@ -94,27 +91,26 @@ class NotingCommits(CommitPace):
         return stored != confirmed and (confirmed is None or stored.offset <= confirmed.offset)
 
     def _on_commit(self, error: Any, commits: Sequence[Any]) -> None:
-        errors = [each for each in (error, *(commit.error for commit in commits)) if each]
+        errors = [each for each in (error, *(place.error for place in commits)) if each]
         if not error:
             self._confirm(commits)
-        if any(each.code() == KafkaError.OFFSET_METADATA_TOO_LARGE for each in errors):
-            self._give_up_notes()
+        if too_large := [each.code() for each in errors if each.code() in _SIZE_ADVICE]:
+            self._give_up_notes(_SIZE_ADVICE[too_large[0]])
         elif errors and errors[0].code() not in _HARMLESS and not self._callback:
             log.warning("a commit failed, and is repeated: %s", errors[0].str())
         if self._callback:
             self._callback(error, commits)
 
     def _confirm(self, commits: Sequence[Any]) -> None:
-        for commit in commits:
-            if commit.offset >= 0 and not commit.error:
-                self._confirmed[commit.topic, commit.partition] = Position(
-                    commit.offset, commit.metadata or ""
-                )
+        for each in commits:
+            if each.offset >= 0 and not each.error:
+                self._confirmed[each.topic, each.partition] = Position(each.offset, each.metadata or "")
 
-    def _give_up_notes(self) -> None:
+    def _give_up_notes(self, advice: str) -> None:
         if not self._are_notes_refused:
             self._are_notes_refused = True
             log.warning(
                 "the brokers refuse the note of finished messages, so a restart repeats all messages behind "
-                "the oldest unfinished one: set their offset.metadata.max.bytes to at least 4096, its default"
+                "the oldest unfinished one: set their %s, its default",
+                advice,
             )

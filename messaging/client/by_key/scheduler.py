@@ -17,7 +17,7 @@ from messaging.client.errors import Abandoned
 from messaging.client.message import Message
 from messaging.client.partition import MOST_HELD, Partition, Position
 from messaging.client.processor import Failure, Steps, Work
-from messaging.kafka.progress_note import Progress
+from messaging.kafka.progress_note import MOST_KEYS, Progress, keys_per_note
 from messaging.registry.client import RegistryError
 
 TICK_SECONDS = 0.1
@@ -35,11 +35,14 @@ class KeyedPartition(Partition):
         super().__init__(stopping, gate)
         self._scheduler = scheduler
         group = scheduler.work.rules.group
-        self.backlog = Backlog(inherited, lambda record: not letters.is_for_another(record, group))
+        self.backlog = Backlog(
+            inherited, lambda record: not letters.is_for_another(record, group), lambda: scheduler.most_keys
+        )
         self.steps = Steps(scheduler.work, self)
         self.calls = 0
         """The number of its messages that are in the handler, or whose failure is being dealt with."""
         self.finished = 0
+        scheduler.add(self)
 
     @property
     def has_room(self) -> bool:
@@ -103,7 +106,16 @@ class Scheduler:
         self._calling = Workers(1) if _is_async(work.rules.handle) else self._blocking
         self._awaited: dict[_Job, Iterator[Any]] = {}
         self._is_closed = False
+        self._partitions: set[KeyedPartition] = set()
+        self.most_keys = MOST_KEYS
+        """How many keys of each partition may be open: as many as its note can list."""
         threading.Thread(target=self._keep_time, name="messaging-delays", daemon=True).start()
+
+    def add(self, partition: KeyedPartition) -> None:
+        """Counts an assigned partition."""
+        with self.lock:
+            self._partitions.add(partition)
+            self._share_notes()
 
     def offer(self, partition: KeyedPartition) -> None:
         """Looks at a partition that has new records."""
@@ -115,6 +127,8 @@ class Scheduler:
         """Drops the delayed messages of a revoked partition."""
         with self.lock:
             self._schedule.forget(partition)
+            self._partitions.discard(partition)
+            self._share_notes()
 
     def close(self) -> None:
         """Ends the threads, each after its current call."""
@@ -123,6 +137,9 @@ class Scheduler:
             self._delay_added.notify()
         self._calling.close()
         self._blocking.close()
+
+    def _share_notes(self) -> None:
+        self.most_keys = max(1, keys_per_note(len(self._partitions)))
 
     def _keep_time(self) -> None:
         with self.lock:

@@ -22,6 +22,10 @@ from tests.unit.client.conftest import ROOT
 
 PRODUCE = 0
 OFFSET_COMMIT = 8
+SIZE_LIMITS = {
+    KafkaError.OFFSET_METADATA_TOO_LARGE: "offset.metadata.max.bytes",
+    KafkaError.INVALID_COMMIT_OFFSET_SIZE: "message.max.bytes",
+}
 DEVICES = [f"device-{number}" for number in range(64)]
 
 
@@ -120,14 +124,27 @@ def test_the_note_is_committed_while_the_offset_stands_still_also_after_a_failur
     assert committed().offset == 0
 
 
-def test_brokers_that_refuse_notes_get_offsets_alone(start, send_keys, broker, committed, caplog):
+@pytest.mark.parametrize("code", SIZE_LIMITS)
+def test_brokers_that_refuse_notes_get_offsets_alone(start, send_keys, broker, committed, caplog, code):
     send_keys(["up", "down", "up"])
-    broker.refuse(OFFSET_COMMIT, KafkaError.OFFSET_METADATA_TOO_LARGE)
+    broker.refuse(OFFSET_COMMIT, code)
 
     start(except_key("down", []), concurrency=8)
 
-    wait_for(lambda: "offset.metadata.max.bytes" in caplog.text, "the warning")
+    wait_for(lambda: SIZE_LIMITS[code] in caplog.text, "the warning")
     wait_for(lambda: committed() == progress_note.Progress(1, 1), "a commit without a note")
+
+
+def test_a_partition_begins_no_more_keys_than_its_share_of_the_notes_can_list(start, send_keys, monkeypatch):
+    monkeypatch.setattr(progress_note, "BUDGET", 100)
+    keys = progress_note.keys_per_note(1)
+    events = []
+    send_keys(DEVICES)
+
+    start(lambda _: 1 / 0, concurrency=64, attempts=1000, retry_delay=0.01, watch=events.append)
+
+    wait_for(lambda: len(events) >= 3 * keys, "some retries")
+    assert {event.offset for event in events} <= {*range(keys)}
 
 
 def test_a_dead_letter_that_is_refused_holds_only_its_key(start, send_keys, broker, committed):

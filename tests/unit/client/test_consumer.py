@@ -1,6 +1,7 @@
 """A consumer skips no message, repeats as few as it can, and says why if it cannot continue."""
 
 import asyncio
+import math
 import os
 import signal
 import threading
@@ -101,9 +102,8 @@ def test_stopping_takes_a_waiting_assignment_before_it_closes(make_consumer, sen
     assert assigned_at_close
 
 
-def test_stopping_keeps_the_partition_until_the_handler_returns(make_consumer, send, monkeypatch):
+def test_stopping_keeps_the_partition_until_the_handler_returns(make_consumer, send):
     """Otherwise another member would process the same message at the same time."""
-    monkeypatch.setattr("messaging.client.consumer.DRAIN_SECONDS", 0.1)
     done = threading.Event()
 
     def handle(_):
@@ -112,10 +112,18 @@ def test_stopping_keeps_the_partition_until_the_handler_returns(make_consumer, s
         done.set()
 
     send()
-    consumer = make_consumer(handle, **{"max.poll.interval.ms": 20_000})
+    consumer = make_consumer(handle)
     consumer.run()
 
     assert done.is_set()
+
+
+@pytest.mark.parametrize(
+    ("seconds", "error"), [(-1, SettingsError), (math.nan, SettingsError), ("7", TypeError)]
+)
+def test_a_wrong_stop_timeout_is_refused(seconds, error):
+    with pytest.raises(error, match="stop_timeout"):
+        Consumer("topic", "group", print, stop_timeout=seconds)
 
 
 def test_a_message_that_was_replayed_for_another_group_is_skipped(make_consumer, broker, topic):
@@ -150,7 +158,7 @@ def test_a_second_signal_stops_the_consumer_while_the_handler_hangs(make_consume
     def interrupt():
         handling.wait()
         os.kill(os.getpid(), signal.SIGINT)
-        consumer._stopping.wait()
+        consumer._stop.requested.wait()
         os.kill(os.getpid(), signal.SIGINT)
 
     consumer = make_consumer(handle)

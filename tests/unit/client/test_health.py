@@ -3,10 +3,23 @@
 import threading
 
 import pytest
+from confluent_kafka import KafkaError
 
-from messaging.client import Consumer, Health, Unavailable, health
+from messaging.client import (
+    Consumer,
+    Health,
+    Producer,
+    Unavailable,
+    assignment,
+    health,
+    log_ends,
+    start_offsets,
+)
+from messaging.client.join_state import JoinState
+from tests.fakes.client_brokers import Broker
 from tests.support.harness import wait_for
 
+FETCH, LIST_OFFSETS, OFFSET_FETCH, JOIN_GROUP, HEARTBEAT = 1, 2, 9, 11, 12
 HEALTHY = Health(alive=True, ready=True, progressing=True)
 KINDS = pytest.mark.parametrize(
     "options",
@@ -88,9 +101,66 @@ def test_one_waiting_key_is_no_standstill_but_an_outage_is(start, send_keys, dow
     wait_for(lambda: consumer.health(stalled_after=0.5).progressing == is_progressing, "the verdict")
 
 
+@pytest.fixture
+def own_broker(topic, monkeypatch):
+    """A broker whose unused errors reach no other test."""
+    monkeypatch.setattr(assignment, "SETTLE_SECONDS", 0)
+    broker = Broker()
+    broker.create(topic)
+    return broker
+
+
+def test_a_consumer_without_its_offsets_says_so_and_is_replaced(own_broker, start, monkeypatch, caplog):
+    monkeypatch.setattr(start_offsets, "ASK_SECONDS", 0.3)
+    own_broker.refuse(OFFSET_FETCH, *[KafkaError.UNKNOWN] * 3)
+
+    consumer, _ = start(print, kafka=own_broker.kafka, dead_letters=False)
+
+    wait_for(lambda: "committed offsets" in consumer.health().reason, "the reason", pause=0.01)
+    assert not consumer.health().progressing
+    wait_for(lambda: consumer.health(stalled_after=0) == HEALTHY, "a successor that reads")
+    assert "takes over" in caplog.text
+
+
+def test_a_partition_without_a_position_is_not_progressing(own_broker, start, monkeypatch, caplog, topic):
+    monkeypatch.setattr(health, "POSITION_SECONDS", 0.1)
+    monkeypatch.setattr(log_ends, "QUIET_SECONDS", 0.1)
+    own_broker.refuse(LIST_OFFSETS, *[KafkaError.UNKNOWN] * 10_000)
+
+    consumer, _ = start(print, kafka=own_broker.kafka, dead_letters=False)
+
+    wait_for(lambda: "Unknown broker error" in consumer.health(stalled_after=3600).reason, "the cause")
+    assert f"{topic}-0 is not read" in caplog.text
+
+
+def test_an_idle_consumer_that_gets_lag_and_no_records_is_not_progressing(
+    own_broker, start, monkeypatch, topic
+):
+    monkeypatch.setattr(log_ends, "QUIET_SECONDS", 0.1)
+    kafka = own_broker.kafka | {"fetch.wait.max.ms": 10}
+    consumer, _ = start(print, kafka=kafka, dead_letters=False)
+    wait_for(lambda: consumer.health(stalled_after=0) == HEALTHY, "an idle member")
+    own_broker.refuse(FETCH, *[KafkaError.REQUEST_TIMED_OUT] * 10_000)
+
+    with Producer(own_broker.kafka) as producer:
+        producer.send_bytes(topic, b"unread")
+
+    wait_for(lambda: "no records" in consumer.health(stalled_after=0.2).reason, "the standstill")
+
+
+def test_a_member_that_cannot_rejoin_is_not_progressing(own_broker, start):
+    consumer, _ = start(print, kafka=own_broker.kafka, dead_letters=False)
+    wait_for(lambda: consumer.health(stalled_after=0) == HEALTHY, "an idle member")
+
+    own_broker.refuse(JOIN_GROUP, *[KafkaError.NOT_COORDINATOR] * 10_000)
+    own_broker.refuse(HEARTBEAT, KafkaError.UNKNOWN_MEMBER_ID)
+
+    wait_for(lambda: "rejoining" in consumer.health(stalled_after=0.3).reason, "the standstill")
+
+
 def test_a_loop_that_no_longer_polls_is_not_alive():
     now = 0
-    vitals = health.Vitals({}, 300, lambda: now)
+    vitals = health.Vitals({}, 300, JoinState(), lambda: now)
     vitals.note_start()
     vitals.note_turn({})
 

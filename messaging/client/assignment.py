@@ -1,0 +1,119 @@
+"""Takes and gives up partitions as the group decides, and as the consumer stops."""
+
+import contextlib
+import logging
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from confluent_kafka import OFFSET_END, KafkaException, TopicPartition
+
+from messaging.client import fetching, start_offsets
+from messaging.client.commit_pace import CommitPace
+from messaging.client.damage import DamageGate
+from messaging.client.health import Vitals
+from messaging.client.partition import Partition
+from messaging.client.stopping import LEAVE_SECONDS, Stop
+from messaging.kafka.progress_note import Progress
+
+log = logging.getLogger("messaging.client")
+
+SETTLE_SECONDS = 4.5
+"""How long a stop waits for the end of a rebalance. Members hear of one within a heartbeat, 3 s."""
+_TURN_SECONDS = 0.02
+_JOIN_SECONDS = 0.1
+
+
+@dataclass(kw_only=True, slots=True)
+class Assignment:
+    """The partitions of a consumer. Its methods take the consumer of confluent-kafka."""
+
+    kafka: Mapping[str, Any]
+    partitions: dict[tuple[str, int], Partition]
+    create: Callable[[DamageGate, Progress | None], Partition]
+    counts: Mapping[str, int]
+    """The number of partitions that each topic had at the consumer's start."""
+    commits: CommitPace
+    vitals: Vitals
+    stop: Stop
+    drain_seconds: float
+    is_unread: bool = field(default=False, init=False)
+    """Whether the consumer has partitions whose offsets it could not get, and so must be replaced."""
+
+    def on_assign(self, consumer: Any, assigned: Sequence[Any]) -> None:
+        """Starts each partition at the group's commit."""
+        self.vitals.note_member()
+        commits = start_offsets.commits_of(consumer, assigned, self.stop.requested.is_set, self._note_fault)
+        if commits is None:
+            self.is_unread = True
+            # librdkafka waits for an assignment. Nobody takes its records, or stores an offset.
+            starts = [TopicPartition(place.topic, place.partition, OFFSET_END) for place in assigned]
+        else:
+            self.vitals.note_unread("")
+            inherited = self.commits.inherited(commits)
+            for commit in commits:
+                place = (commit.topic, commit.partition)
+                gate = DamageGate(starts_at_beginning=start_offsets.starts_at_beginning(self.kafka))
+                self.partitions[place] = self.create(gate, inherited.get(place))
+            starts = start_offsets.starts(commits, self.kafka, self.counts)
+        if assigned:
+            # a partition that was paused when it was revoked would return paused, and never receive messages
+            consumer.resume(assigned)
+            is_cooperative = "cooperative" in self.kafka.get("partition.assignment.strategy", "cooperative")
+            (consumer.incremental_assign if is_cooperative else consumer.assign)(starts)
+
+    def on_revoke(self, consumer: Any, places: Sequence[Any]) -> None:
+        """Waits for the current messages, or another member would process them at the same time."""
+        revoked = self._give_up(places)
+        deadline = time.monotonic() + self.drain_seconds
+        for place, partition in revoked.items():
+            while (
+                self.stop.waits_for_handlers
+                and not partition.join(_JOIN_SECONDS)
+                and time.monotonic() < deadline
+            ):
+                self.commits.store(consumer, self.partitions)
+                self.vitals.note_member()
+                self.vitals.note_turn(self.partitions | revoked)
+            if not partition.join(0):
+                log.warning(
+                    "%s %d was revoked before its message was processed: it will be read again", *place
+                )
+        self.commits.store(consumer, revoked, is_last=True)
+
+    def on_lost(self, _: Any, places: Sequence[Any]) -> None:
+        """Other members already have the partitions, so nothing is committed."""
+        self._give_up(places)
+
+    def wind_down(self, consumer: Any) -> None:
+        """Stays in the group until the current messages are finished, and a last commit can succeed."""
+        for partition in self.partitions.values():
+            partition.leave()
+        with contextlib.suppress(KafkaException):  # a consumer with a fatal error refuses these calls
+            fetching.discard(consumer, 0)
+            while self.stop.waits_for_handlers and not all(each.join(0) for each in self.partitions.values()):
+                self._take_turn(consumer)
+            if self.commits.join_state.is_rebalancing:
+                # If the rebalance goes on, this times out, and librdkafka repeats it on a new connection.
+                self.commits.commit_all(consumer, self.partitions)
+            deadline = min(time.monotonic() + SETTLE_SECONDS, self.stop.deadline - LEAVE_SECONDS / 2)
+            while not self.commits.join_state.is_settled and time.monotonic() < deadline:
+                self._take_turn(consumer)
+
+    def _take_turn(self, consumer: Any) -> None:
+        fetching.discard(consumer, _TURN_SECONDS)
+        self.commits.store(consumer, self.partitions)
+        self.vitals.note_turn(self.partitions)
+
+    def _give_up(self, places: Sequence[Any]) -> dict[tuple[str, int], Partition]:
+        left = {}
+        for place in ((each.topic, each.partition) for each in places):
+            if partition := self.partitions.pop(place, None):
+                partition.leave()
+                left[place] = partition
+        return left
+
+    def _note_fault(self, fault: str) -> None:
+        self.vitals.note_member()
+        self.vitals.note_unread(fault)
