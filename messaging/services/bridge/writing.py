@@ -1,4 +1,8 @@
-"""Writes records to one topic in their order, and repeats only those that Kafka refuses."""
+"""Writes records to one topic in their order, and repeats those that Kafka refuses.
+
+Records that were sent behind a refused one may be written before its retry. Those with its key are
+repeated, too, so that the key ends with its newest value.
+"""
 
 import math
 import time
@@ -63,6 +67,9 @@ class OrderedWriter:
         self._sent: deque[Waiting] = deque()
         self._unsent: deque[Waiting] = deque()
         self._searched_at = 0.0
+        self._retried: Waiting | None = None
+        self._retried_keys: set[bytes] = set()
+        """The keys that were retried since the present refusal began."""
         self.refusal = ""
 
     @property
@@ -94,6 +101,9 @@ class OrderedWriter:
             first = self._sent[0]
             errors = [error for delivery in first.deliveries if (error := delivery.exception())]
             if not errors:
+                if self._retried_keys and self._records_to_repeat(first):
+                    self._retry(first)
+                    break
                 yield self._sent.popleft(), ""
             elif not first.is_cut and all(isinstance(error, RefusedContent) for error in errors):
                 yield self._sent.popleft(), str(errors[0])
@@ -107,6 +117,8 @@ class OrderedWriter:
             yield from ((waiting, "") for waiting in self._written_behind_late())
         else:
             self.refusal = ""
+            self._retried = None
+            self._retried_keys.clear()
             while self._unsent:
                 self.write(self._unsent.popleft())
 
@@ -116,16 +128,34 @@ class OrderedWriter:
         if now - max(self._sent[0].since, self._searched_at) < LATE_SECONDS:
             return []
         self._searched_at = now
-        written = dict.fromkeys(waiting for waiting in self._sent if waiting.is_written)
+        written: dict[Waiting, None] = {}
+        open_keys = set(self._retried_keys)
+        for waiting in self._sent:
+            keys = {record.key for record in waiting.records}
+            if waiting.is_written and keys.isdisjoint(open_keys):
+                written[waiting] = None
+            else:
+                open_keys |= keys
         self._sent = deque(waiting for waiting in self._sent if waiting not in written)
         return list(written)
 
     def _retry(self, waiting: Waiting) -> None:
         if time.monotonic() >= waiting.retry_at:
             waiting.retry_at = time.monotonic() + _RETRY_SECONDS
-            results = zip(waiting.records, waiting.deliveries, strict=True)
-            waiting.records = [record for record, delivery in results if delivery.exception()]
+            waiting.records = self._records_to_repeat(waiting)
+            self._retried = waiting
+            self._retried_keys.update(record.key for record in waiting.records)
             self._send(waiting)
+
+    def _records_to_repeat(self, waiting: Waiting) -> list[OutgoingRecord]:
+        """Returns the refused records, and those that were written before the retry of an earlier one."""
+        keys = set() if waiting is self._retried else set(self._retried_keys)
+        records = []
+        for record, delivery in zip(waiting.records, waiting.deliveries, strict=True):
+            if delivery.exception() or record.key in keys:
+                keys.add(record.key)
+                records.append(record)
+        return records
 
     def _send(self, waiting: Waiting) -> None:
         waiting.deliveries = [self._producer.send_bytes(*record) for record in waiting.records]
