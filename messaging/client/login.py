@@ -47,11 +47,11 @@ class LoginWatcher:
 
     def _is_outage(self, error: Any) -> bool:
         """Whether a login failed because the identity provider or the broker was unreachable."""
-        if self._tokens is None or error.code() != KafkaError._AUTHENTICATION:  # noqa: SLF001
+        if error.code() != KafkaError._AUTHENTICATION:  # noqa: SLF001
             return False
-        if isinstance(self._tokens.failure, TokenRefusedError):
+        if self._tokens and isinstance(self._tokens.failure, TokenRefusedError):
             return False
-        return not self._tokens.is_reliable or "failed: Local:" in error.str()
+        return "failed: Local:" in error.str() or bool(self._tokens and not self._tokens.is_reliable)
 
     def _reason(self, error: Any) -> str:
         if self._tokens is None or error.code() != KafkaError._AUTHENTICATION:  # noqa: SLF001

@@ -45,6 +45,7 @@ export interface Client {
   on(event: "partition.eof", listener: (end: Required<TopicPartition>) => void): this;
   on(event: "delivery-report", listener: Done<Report>): this;
   on(event: "event.stats", listener: (statistics: { message: string }) => void): this;
+  on(event: "event.throttle", listener: (throttle: { throttleTime: number }) => void): this;
   connect(options: object, done: Done): void;
   disconnect(done: Done): void;
   getMetadata(options: object, done: Done<Metadata>): void;
@@ -67,6 +68,8 @@ export interface Producer extends Client {
 }
 export interface KafkaConsumer extends Client {
   subscribe(topics: string[]): void;
+  unsubscribe(): void;
+  assignments(): TopicPartition[];
   consume(most: number, done: Done<Consumed[]>): void;
   setDefaultConsumeTimeout(milliseconds: number): void;
   pause(places: TopicPartition[]): void;
@@ -99,6 +102,7 @@ export const NOTE_TOO_LARGE = "Offset metadata string too large";
  * producer that stops at a refused batch is replaced, and a consumer has a warning of its own for a refused note.
  */
 const HARMLESS = new RegExp(`will be ignored by this|Broker handle destroyed without termination|gap-?less.guarantee|${NOTE_TOO_LARGE}`);
+const ERROR = 3;
 const INFO = 6;
 const DEBUG = 7;
 const QUIET_MS = 30_000;
@@ -120,6 +124,8 @@ export function createClient<Kind extends "Producer" | "KafkaConsumer">(
   const account = accountOf(given);
   const login = account && new TokenLogin(account);
   const settings = Object.fromEntries(Object.entries(login?.settings(given) ?? given).filter(([, value]) => value !== undefined));
+  // Only the log says why a login has failed.
+  if (Number(settings["log_level"] ?? INFO) < ERROR) settings["log_level"] = ERROR;
   const Constructor = binding()[kind] as new (settings: Settings) => InstanceType<Binding[Kind]>;
   const faultOf = ([name, value]: [string, unknown]): string[] => {
     try {
@@ -152,19 +158,20 @@ export async function start(client: Client, settings: Settings, log: Log, fail: 
   // A consumer always has a debug log, with which librdkafka ignores `log_level`.
   const level = settings["debug"] ? DEBUG : Math.min(Number(settings["log_level"] ?? INFO), INFO);
   client.on("event.log", ({ severity, fac, message }) => {
-    if (severity > level) return;
+    if (severity > Math.max(level, ERROR)) return;
     const line = message.replace(/^\[thrd:[^\]]*\]: /, "").replace(/ \(after [^)]*\)$/, "");
     const refusal = fac === "FATAL" ? new Error(`Kafka's client cannot go on: ${line}`) : refusedConnection(line, settings);
     if (refusal) fail(refusal);
     if (fac === "FAIL" && line.includes("SASL")) lastFailure = line;
     // It says the same each time it tries again.
-    if (HARMLESS.test(line) || Date.now() - (lines.get(line) ?? 0) < QUIET_MS) return;
+    if (severity > level || HARMLESS.test(line) || Date.now() - (lines.get(line) ?? 0) < QUIET_MS) return;
     if (lines.size > MOST_LINES) lines.clear();
     lines.set(line, Date.now());
     log(severity, line);
   });
   client.on("event.error", ({ message }) => {
-    if (message !== "authentication failure") return;
+    // librdkafka also calls it that if the connection breaks or times out during the login.
+    if (message !== "authentication failure" || lastFailure.includes("failed: Local:")) return;
     const refusal = login ? login.refusal(String(settings["bootstrap.servers"]), lastFailure) : refusedLogin(settings);
     if (refusal) fail(refusal);
   });

@@ -39,7 +39,7 @@ export class TokenLogin {
   /** The error for a failed login, which librdkafka has logged as `line`; undefined if an outage explains it. */
   refusal(brokers: string, line: string): SettingsError | undefined {
     const isValid = this.#settled <= Date.now() && Date.now() < (this.#expires ?? 0) - MARGIN_MS;
-    if (!isValid || this.#tokens.failure || line.includes("failed: Local:")) return undefined;
+    if (!isValid || this.#tokens.failure) return undefined;
     this.#tokens.renewEarly();
     const extensions = Object.keys(this.#account.extensions).join(", ");
     const more = extensions && `. Also check the extensions ${extensions}`;

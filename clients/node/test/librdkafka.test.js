@@ -41,3 +41,19 @@ test("the setting debug prints librdkafka's debug lines, without the password", 
 
   assert.doesNotMatch(await printed, /not-for-logs/);
 });
+
+test("only a broker's refusal of a login is final, whatever the level of the log", async (context) => {
+  const settings = { "sasl.username": "billing", log_level: 0 };
+  const producer = librdkafka.createClient("Producer", settings);
+  context.after(() => librdkafka.stop(producer));
+  const failures = [];
+  await librdkafka.start(producer, settings, assert.fail, (error) => failures.push(error.name));
+  const failuresAfter = (message) => {
+    producer.emit("event.log", { severity: 3, fac: "FAIL", message });
+    producer.emit("event.error", new Error("authentication failure"));
+    return failures.splice(0);
+  };
+
+  assert.deepEqual(failuresAfter("SASL SCRAM-SHA-512 mechanism handshake failed: Local: Broker transport failure"), []);
+  assert.deepEqual(failuresAfter("SASL authentication error: Authentication failed: invalid credentials"), ["SettingsError"]);
+});

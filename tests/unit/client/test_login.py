@@ -15,6 +15,7 @@ PASSWORD = KafkaError(KafkaError._AUTHENTICATION, "Authentication failed")
 CERTIFICATE = KafkaError(KafkaError._SSL, "SSL handshake failed: certificate verify failed")
 UNREACHABLE = KafkaError(KafkaError._TRANSPORT, "Connection refused")
 HANDSHAKE = KafkaError(KafkaError._SSL, "SSL handshake failed: Disconnected")
+BROKEN_OFF = KafkaError(KafkaError._AUTHENTICATION, "SASL PLAIN mechanism handshake failed: Local: Timed out")
 ALL_DOWN = KafkaError(KafkaError._ALL_BROKERS_DOWN, "3/3 brokers are down")
 
 
@@ -26,6 +27,7 @@ ALL_DOWN = KafkaError(KafkaError._ALL_BROKERS_DOWN, "3/3 brokers are down")
         ([PASSWORD], False),
         ([PASSWORD, UNREACHABLE, ALL_DOWN], False),
         ([HANDSHAKE, ALL_DOWN], False),
+        ([BROKEN_OFF, ALL_DOWN], False),
         ([UNREACHABLE, ALL_DOWN, PASSWORD], False),
         ([PASSWORD, ALL_DOWN, UNREACHABLE], True),
     ],
