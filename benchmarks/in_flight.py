@@ -1,4 +1,4 @@
-"""What one request in flight costs both producers, without and with network latency.
+"""How fast both producers write bursts, without and with network latency.
 
 Needs a running development platform without security, node and npm. It deletes its topics and subjects.
 """
@@ -23,7 +23,10 @@ WRITERS = {
     "Python": [sys.executable, "-m", "benchmarks.burst_writer"],
     "Node.js": ["node", "benchmarks/burst_writer.js"],
 }
-SIDES = {"default": {}, "one in flight": {"max.in.flight.requests.per.connection": 1}}
+SIDES = {
+    "default": {},
+    "five in flight, without idempotence": {"enable.idempotence": False, "max.in.flight": 5},
+}
 LATENCIES_MS = (0, 20)
 BURSTS = (100, 20_000)
 """How many messages a writer sends before it waits for their acknowledgements."""

@@ -110,13 +110,19 @@ def clients_in(folder: Path, suffix: str = "") -> dict[str, Writer]:
     return {f"Python{suffix}": Writer(_PYTHON, folder), f"Node.js{suffix}": Writer(_NODE, folder)}
 
 
+def without_pacing(clients: Mapping[str, Writer]) -> dict[str, Writer]:
+    """Returns the same writers with a setting that rules pacing out, at its default value."""
+    return {f"{side} without pacing": replace(each, kafka={"linger.ms": 5}) for side, each in clients.items()}
+
+
 def one_round(bench: Bench, cases: Sequence[Case], earlier: Mapping[str, Writer]) -> None:
     """Measures each case with each side. The earlier clients get Kafka's own thread pools."""
     plain = Writer(_PYTHON, harness.ROOT, is_plain=True)
     pools = bench.pools()
+    clients = clients_in(harness.ROOT)
     for case in cases:
         baselines = {LONE: plain, NEVER_SYNCED: plain} if case.rate else {}
-        for side, writer in (baselines | clients_in(harness.ROOT)).items():
+        for side, writer in (baselines | clients | without_pacing(clients)).items():
             bench.turn(side, writer, case)
         if earlier:
             bench.resize_pools(KAFKAS_POOLS)

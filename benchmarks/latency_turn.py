@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -40,6 +40,7 @@ class Writer:
     command: Sequence[str]
     folder: Path
     is_plain: bool = False
+    kafka: dict[str, Any] = field(default_factory=dict)
 
 
 def measure(
@@ -52,7 +53,7 @@ def measure(
 ) -> dict[str, float]:
     """Returns the figures of the messages that were sent while `during` ran."""
     job = {
-        "kafka": kafka,
+        "kafka": kafka | writer.kafka,
         "topic": topic,
         "bytes": MESSAGE_BYTES,
         "keys": KEYS,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
+import time
 from collections import Counter
 from collections.abc import Callable, Generator, Mapping
 from concurrent.futures import Future
@@ -24,12 +25,17 @@ class Delivery(Future[int]):
         self.topic = topic
         self.placement = placement
         """The partition and the timestamp that were given; a message that is sent again keeps them."""
-        self.created_ms = 0
-        """The timestamp of a message that was given none and is held back; 0 stands for the present time."""
+        self.chosen_partition = -1
+        """Where a paced message goes that was given none; -1 leaves it to librdkafka."""
+        self.created_ms = time.time_ns() // 1_000_000
+        """The timestamp of a message that was given none, however long it waits."""
+        self.sent_at = time.monotonic()
+        """When its `delivery.timeout.ms` began."""
         self.sending_thread: int | None = None
         """The thread whose `send` has not returned yet. A signal handler in it cannot wait for it."""
         self.is_answered = False
         """Like `done()`, which takes a lock: a signal handler that waits meanwhile would block the answer."""
+        self.is_written = False
         self.after_answer: Callable[[Delivery], None] | None = None
         """The producer's own callback, for the same reason."""
         self.counted_in: Counter[str] | None = None
@@ -67,6 +73,7 @@ class Delivery(Future[int]):
 
     def set_result(self, result: int) -> None:
         """Completes the delivery with an offset. Only the producer calls this."""
+        self.is_written = True
         try:
             super().set_result(result)
         finally:

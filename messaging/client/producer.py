@@ -18,11 +18,11 @@ from typing import Any, Never, Self
 from messaging.client import placement, results, settings
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery, Unseen, undelivered
-from messaging.client.errors import SettingsError
+from messaging.client.errors import SettingsError, Unavailable
 from messaging.client.letters import Headers
 from messaging.client.pacing.pacer import Pacer
 from messaging.client.placement import Placement, Timestamp
-from messaging.client.poller import Poller, ReportingThread
+from messaging.client.sending.poller import Poller, ReportingThread
 from messaging.client.threads import in_event_loop, in_thread
 from messaging.errors import MessagingError
 from messaging.registry.client import UnreachableError
@@ -31,6 +31,10 @@ log = logging.getLogger("messaging.client")
 
 PAUSE_SECONDS = 1.0
 """Pause between requests to a registry that does not answer."""
+MOST_POSTPONED = 100_000
+BEHIND_SECONDS = 10.0
+"""An event loop cannot wait. Its messages are refused while so many wait, and the first for so long."""
+_ROOM_SECONDS = 0.01
 type _Encoded = tuple[bytes | None, bytes | None, Headers]
 """Value, key and headers."""
 type _Headers = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None] | None
@@ -80,6 +84,8 @@ class Producer:
         """Work that would block an event loop; a thread does it in order."""
         self._postponed: set[Delivery] = set()
         self._postponed_thread: threading.Thread | None = None
+        self._postponed_since = 0.0
+        """When the first of them was sent."""
         self._is_closed = False
         atexit.register(self._close_at_exit)
 
@@ -244,8 +250,8 @@ class Producer:
             log.error("%s", refused)  # noqa: TRY400 - Python ignores errors here
 
     def _log_undelivered(self) -> None:
-        postponed = Counter(delivery.topic for delivery in tuple(self._postponed))
-        if left := self._poller.left() + postponed:
+        waiting = {*tuple(self._postponed), *self._poller.in_flight()}
+        if left := Counter(delivery.topic for delivery in waiting):
             log.error("%s", undelivered(left))
 
     def _check(self) -> None:
@@ -264,12 +270,23 @@ class Producer:
             # a delivery's callback must not block: it runs in the thread that empties the send queue
             if in_event_loop() or isinstance(threading.current_thread(), ReportingThread):
                 return self._postpone(topic, place, lambda: message)
-            self._poller.write(delivery, *message)
+            self._wait_for_room(delivery, message)
         delivery.sending_thread = None
         return delivery
 
+    def _wait_for_room(self, delivery: Delivery, message: _Encoded) -> None:
+        while time.monotonic() - delivery.sent_at < self._delivery_seconds:
+            if self._poller.offer(delivery, *message):
+                return
+            time.sleep(_ROOM_SECONDS)
+        delivery.refuse(Unavailable(_queue_is_full(delivery.topic)))
+
     def _postpone(self, topic: str, place: Placement, message: Callable[[], _Encoded]) -> Delivery:
         delivery = Delivery(topic, self._unseen, place)
+        is_behind = delivery.sent_at - self._postponed_since > BEHIND_SECONDS
+        if is_behind and len(self._postponed) >= MOST_POSTPONED:
+            delivery.refuse(Unavailable(_queue_is_full(topic)))
+            return delivery
         self._postponed.add(delivery)
         self._postponed_queue.put((delivery, message))
         if self._postponed_thread is None:
@@ -282,8 +299,9 @@ class Producer:
     def _send_postponed(self) -> None:
         while waiting := self._postponed_queue.get():
             delivery, message = waiting
+            self._postponed_since = delivery.sent_at
             try:
-                self._poller.write(delivery, *message())
+                self._wait_for_room(delivery, message())
             except Exception as error:  # noqa: BLE001 - the delivery raises it
                 delivery.refuse(error)
             self._postponed.discard(delivery)
@@ -310,6 +328,10 @@ def _traced_sender(
     from messaging.client.tracing import send
 
     return send
+
+
+def _queue_is_full(topic: str) -> str:
+    return f"a message for {topic} was not sent, because too many earlier ones wait for Kafka: send it later"
 
 
 def _copied(content: bytes | str | None) -> bytes | None:

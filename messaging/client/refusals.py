@@ -85,8 +85,9 @@ def of_message(
             f"{topic} takes no message of {size} bytes: send less, or raise the topic's max.message.bytes"
         )
         return RefusedContent(error, message)
-    if code == KafkaError.INVALID_RECORD and key is None:
-        return RefusedContent(error, key_missing(topic))
+    if code == KafkaError.INVALID_RECORD:
+        invalid = f"Kafka calls a message for {topic} invalid: the broker's log says why"
+        return RefusedContent(error, key_missing(topic) if key is None else invalid)
     if code == KafkaError.INVALID_TIMESTAMP:
         return _of_timestamp(error, topic, timestamp)
     if code == KafkaError._UNKNOWN_PARTITION and partition is not None:  # noqa: SLF001

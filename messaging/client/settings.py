@@ -2,6 +2,7 @@
 
 import inspect
 import logging
+import math
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -69,11 +70,11 @@ _WITHOUT_EFFECT = {
 }
 """Settings that this client cannot honour, each with the reason."""
 _AGAINST_PACING = {
-    *("linger.ms", "queue.buffering.max.ms", "max.in.flight", "max.in.flight.requests.per.connection"),
-    *("partitioner", "queue.buffering.max.messages", "queue.buffering.max.kbytes", "default.topic.config"),
+    *("linger.ms", "queue.buffering.max.ms", "partitioner", "default.topic.config"),
+    *("queue.buffering.max.messages", "queue.buffering.max.kbytes"),
 }
 _PACED_DELIVERY_SECONDS = 10
-"""A shorter delivery timeout would be noticeably longer for a message that is held first."""
+"""A shorter delivery timeout could be over while a message is held."""
 _OF_SASL = ("sasl.username", "sasl.password", "sasl.oauthbearer.client.id", "oauth_cb")
 _OF_PRODUCERS = {"acks", "retries", "enable.idempotence", "compression.type", "partitioner", "linger.ms"}
 _OF_CONSUMERS = {
@@ -119,8 +120,14 @@ def _environment(variables: Mapping[str, str]) -> dict[str, str]:
 
 
 def delivery_seconds(kafka: Mapping[str, Any]) -> float:
-    """How long a message may take until it counts as refused."""
-    return int(kafka.get("delivery.timeout.ms") or kafka.get("message.timeout.ms") or 300_000) / 1000
+    """How long a message may take until it counts as refused. For librdkafka, 0 means for ever."""
+    return int(kafka.get("delivery.timeout.ms", kafka.get("message.timeout.ms", 300_000))) / 1000 or math.inf
+
+
+def queue_limits(kafka: Mapping[str, Any]) -> tuple[float, int]:
+    """How many messages and bytes may wait in a producer. The defaults are librdkafka's."""
+    messages = int(kafka.get("queue.buffering.max.messages", 100_000)) or math.inf
+    return messages, int(kafka.get("queue.buffering.max.kbytes", 1024**2)) * 1024
 
 
 def is_idempotent(kafka: Mapping[str, Any]) -> bool:
@@ -132,7 +139,10 @@ def producer(kafka: Mapping[str, Any]) -> dict[str, Any]:
     """Returns the settings for confluent-kafka's producer; it repeats requests early only if that is safe."""
     settings = {**PRODUCER, **kafka}
     settings.pop("on_commit", None)  # a producer ignores the other settings of consumers, but refuses this
-    return {**TIMEOUTS, **settings} if is_idempotent(settings) else settings
+    if is_idempotent(settings):
+        settings.pop("max.in.flight", None)  # another name for the setting
+        return {**TIMEOUTS, **settings, **client_settings.ONE_IN_FLIGHT}
+    return settings
 
 
 def may_pace(kafka: Mapping[str, Any]) -> bool:

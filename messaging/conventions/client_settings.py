@@ -19,6 +19,9 @@ PRODUCER: Mapping[str, Setting] = {
     "message.max.bytes": 1_000_000_000,
     "linger.ms": 5,
 }
+ONE_IN_FLIGHT: Mapping[str, Setting] = {"max.in.flight.requests.per.connection": 1}
+"""With more, librdkafka reports a refused first batch as written once the second one is, and repeats batches
+after a change of leader. Kafka handles a connection's requests one at a time anyway."""
 CONSUMER: Mapping[str, Setting] = {
     "check.crcs": True,
     # With the default, a group without offsets skips all messages that wait for it.
@@ -36,9 +39,7 @@ STORE_AFTER_PROCESSING: Mapping[str, Setting] = {"enable.auto.offset.store": Fal
 """By default, librdkafka commits a message once it has handed it out, so a crash in a handler loses it."""
 PLAIN_PRODUCER: Mapping[str, Setting] = {
     **PRODUCER,
-    # With more, librdkafka reports a first batch that Kafka has refused as written once the second one is.
-    # Java puts all of a broker's partitions into one request: more would only queue, each with its own syncs.
-    "max.in.flight.requests.per.connection": 1,
+    **ONE_IN_FLIGHT,
     "retries": 2_147_483_647,
     # The topics' codec: brokers store such batches as they are.
     "compression.type": "snappy",

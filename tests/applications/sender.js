@@ -7,13 +7,11 @@ const { Producer } = require("../../clients/node");
 const TICK_MS = 100;
 const SENSORS = 50;
 const PAUSE_SECONDS = 0.5;
-/** Prevents duplicates when a broker is killed. */
-const ONCE = { "max.in.flight.requests.per.connection": 1 };
 
 async function main() {
   const [topic, brokers, registry, rate] = process.argv.slice(2);
   const producer = brokers
-    ? new Producer({ "bootstrap.servers": brokers, ...ONCE }, { schemaRegistry: { host: registry } })
+    ? new Producer({ "bootstrap.servers": brokers }, { schemaRegistry: { host: registry } })
     : new Producer();
   const acknowledged = [];
   const refused = {};

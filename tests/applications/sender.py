@@ -18,8 +18,6 @@ TICK_SECONDS = 0.1
 SENSORS = 50
 PAUSE_SECONDS = 0.5
 """Shorter pauses are not reported."""
-ONCE = {"max.in.flight.requests.per.connection": 1}
-"""Prevents duplicates when a broker is killed."""
 HANG_SECONDS = 60
 """If it has not ended this long after SIGTERM, it prints where its threads are."""
 
@@ -50,7 +48,7 @@ def main():
         else:
             acknowledged.append(number)
 
-    known = ({"bootstrap.servers": brokers, **ONCE}, {"url": registry}) if brokers else (None, None)
+    known = ({"bootstrap.servers": brokers}, {"url": registry}) if brokers else (None, None)
     producer = Producer(*known)
     began = time.monotonic()
     sent = 0

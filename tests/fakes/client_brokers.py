@@ -101,6 +101,11 @@ class Broker:
 
         return count
 
+    def throttle(self, milliseconds):
+        """Takes the next write, and then ignores its connection for so long, as under a quota."""
+        which = (_BROKER, _PRODUCE, ctypes.c_size_t(1))
+        _call("rd_kafka_mock_broker_push_request_throttle", self._cluster, *which, milliseconds)
+
     def values(self, topic, count, partition=0):
         """Returns the values of the first `count` messages."""
         return [record.value() for record in self.records(topic, count, partition)]

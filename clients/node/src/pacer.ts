@@ -4,77 +4,63 @@
  * librdkafka puts one partition into each request, and a broker handles a connection's requests one after another. So
  * under steady load, many small batches queue in the connection, and each costs its own syncs.
  *
- * For such a topic, this writer keeps messages until their connection is free, and then sends all that one partition
+ * For such a topic, the pacer keeps messages until their connection is free, and then sends all that one partition
  * has. It also spreads the partitions over several lanes: producers of librdkafka with connections of their own.
  */
 
+import { Lane } from "./lane";
 import type { Log } from "./librdkafka";
 import { LaneDealer, type Layout } from "./pacingLayout";
 import { type Batch, Schedule } from "./pacingSchedule";
-import { DIRECT, type Held, PacedTopic } from "./pacingTopic";
-import type { Outgoing, Settings, Writer } from "./transport";
-import { LibrdkafkaWriter } from "./writer";
+import { DIRECT, PacedTopic } from "./pacingTopic";
+import type { Carrier, Pending } from "./pending";
+import type { Settings } from "./transport";
 
 /** The batches have formed already. With 0, librdkafka would send the first message of each alone. */
 const OF_LANES = { "linger.ms": 1 };
-/** The lane that asks for layouts. On the direct one, the question would queue behind all messages. */
-const ASKING = 0;
 const LOOK_UP_MS = 5000;
 const RETRY_MS = 1000;
 const TICK_MS = 20;
 /** Beyond it, idle topics are forgotten. */
 const MOST_TOPICS = 10_000;
 
-export class Pacer implements Writer {
-  readonly #lanes = new Map<number, LibrdkafkaWriter>();
+export class Pacer implements Carrier {
+  readonly #lanes = new Map<number, Lane>();
   readonly #dealer = new LaneDealer();
   /** What each lane has last been told, by topic and lane. */
   readonly #partitionCounts = new Map<string, number>();
   readonly #topics = new Map<string, PacedTopic>();
   readonly #switching = new Set<PacedTopic>();
-  readonly #schedule = new Schedule<Held>();
+  readonly #schedule = new Schedule<Pending>();
   #scheduled = 0;
   /** The unanswered batches, by their last messages. */
-  readonly #batchEnds = new Map<Outgoing, Batch<Held>>();
+  readonly #batchEnds = new Map<Pending, Batch<Pending>>();
   /** Look-ups run one after another: each waits in one of Node.js's few worker threads. */
   #lookUps: Promise<void> = Promise.resolve();
-  #closings = 0;
   #pacesSoon = false;
   #tick: NodeJS.Timeout | undefined;
-  readonly #emptied: (() => void)[] = [];
 
   /** A SettingsError if librdkafka does not take the settings. Connects when it is first used. */
   constructor(
     private readonly settings: Settings,
     private readonly log: Log,
   ) {
-    this.#lanes.set(DIRECT, new LibrdkafkaWriter(settings, log));
+    this.#lanes.set(DIRECT, new Lane(settings, log));
   }
 
-  send(record: Outgoing): Promise<string> {
+  add(message: Pending): void {
     const now = performance.now();
-    const topic = this.#topics.get(record.topic) ?? this.#addTopic(record.topic);
+    const name = message.record.topic;
+    const topic = this.#topics.get(name) ?? this.#addTopic(name);
     topic.restIfIdle(now);
-    if (topic.isBusy && now >= topic.lookUpAt) this.#lookUp(record.topic, topic);
-    if (!topic.isSwitching && !topic.isPaced) {
-      record.sortedAt = now;
-      topic.sort(record);
-      return this.#handOver(DIRECT, record);
-    }
-    record.createdAt = Date.now();
-    return new Promise((resolve) => this.#sort(topic, { record, resolve }, now));
+    const mayGain = topic.isPaced || (topic.isBusy && !this.#open(DIRECT).isThrottled);
+    if (mayGain && now >= topic.lookUpAt) this.#lookUp(name, topic);
+    this.#sort(topic, message, now);
   }
 
-  async close(): Promise<void> {
-    this.#closings++;
-    try {
-      await this.#lookUps;
-      this.#pace();
-      while (this.#isHolding) await new Promise<void>((resolve) => this.#emptied.push(resolve));
-      await Promise.all([...this.#lanes.values()].map((lane) => lane.close()));
-    } finally {
-      this.#closings--;
-    }
+  async disconnect(): Promise<void> {
+    await this.#lookUps;
+    await Promise.all([...this.#lanes.values()].map((lane) => lane.disconnect()));
   }
 
   #addTopic(name: string): PacedTopic {
@@ -84,30 +70,31 @@ export class Pacer implements Writer {
     return topic;
   }
 
-  #sort(topic: PacedTopic, message: Held, now: number): void {
-    message.record.sortedAt = now;
-    const backlog = !topic.isSwitching && topic.sort(message.record);
-    if (backlog) {
-      this.#scheduled++;
-      this.#schedule.add(backlog, message, now);
-    } else if (topic.isSwitching) {
+  #sort(topic: PacedTopic, message: Pending, now: number): void {
+    if (message.isAnswered) return; // its time was over during a switch
+    if (topic.isSwitching) {
       topic.wait(message);
-    } else {
-      message.resolve(this.#handOver(DIRECT, message.record));
+      return;
     }
+    message.sortedAt = now;
+    message.afterAnswer = this.#onAnswer;
+    const backlog = topic.sort(message);
+    if (!backlog) {
+      this.#open(DIRECT).add(message);
+      return;
+    }
+    this.#scheduled++;
+    this.#schedule.add(backlog, message, now);
     this.#paceSoon();
   }
 
-  #handOver(lane: number, record: Outgoing): Promise<string> {
-    return this.#lanes.get(lane)!.send(record, this.#onAnswer);
-  }
-
-  readonly #onAnswer = (record: Outgoing): void => {
-    this.#topics.get(record.topic)!.answered(record.sortedAt!, performance.now());
-    const batch = this.#batchEnds.size ? this.#batchEnds.get(record) : undefined;
+  readonly #onAnswer = (message: Pending): void => {
+    const now = performance.now();
+    this.#topics.get(message.record.topic)!.answered(message.sortedAt, now);
+    const batch = this.#batchEnds.size ? this.#batchEnds.get(message) : undefined;
     if (batch) {
-      batch.isAnswered = true;
-      this.#batchEnds.delete(record);
+      this.#schedule.noteAnswer(batch, now);
+      this.#batchEnds.delete(message);
     }
     if (this.#isHolding) this.#paceSoon();
   };
@@ -127,11 +114,13 @@ export class Pacer implements Writer {
       for (const message of topic.endSwitch(now)) this.#sort(topic, message, now);
       if (!topic.isSwitching) this.#switching.delete(topic);
     }
-    for (const batch of this.#schedule.due(now, this.#closings > 0)) {
+    for (const batch of this.#schedule.due(now)) {
       const messages = batch.messages.splice(0);
+      const last = messages.at(-1)!;
       this.#scheduled -= messages.length;
-      this.#batchEnds.set(messages.at(-1)!.record, batch);
-      for (const { record, resolve } of messages) resolve(this.#handOver(batch.backlog.lane, record));
+      if (last.isAnswered) batch.isAnswered = true;
+      else this.#batchEnds.set(last, batch);
+      for (const message of messages) this.#open(batch.backlog.lane).add(message);
     }
     if (this.#isHolding) {
       this.#tick ??= setInterval(() => this.#pace(), TICK_MS);
@@ -139,7 +128,6 @@ export class Pacer implements Writer {
     }
     clearInterval(this.#tick);
     this.#tick = undefined;
-    for (const resolve of this.#emptied.splice(0)) resolve();
   }
 
   get #isHolding(): boolean {
@@ -150,7 +138,7 @@ export class Pacer implements Writer {
     topic.lookUpAt = Infinity;
     this.#lookUps = this.#lookUps.then(async () => {
       // Without a layout, the messages go on as before.
-      const layout = this.#closings || topic.isIdle ? undefined : await this.#layoutOf(name).catch(() => undefined);
+      const layout = topic.isIdle ? undefined : await this.#layoutOf(name).catch(() => undefined);
       topic.lookUpAt = performance.now() + (layout ? LOOK_UP_MS : RETRY_MS);
       if (!layout || topic.isIdle) return;
       topic.offer(layout, performance.now());
@@ -161,20 +149,19 @@ export class Pacer implements Writer {
 
   /** Asks Kafka for a topic's layout, and prepares its lanes. */
   async #layoutOf(topic: string): Promise<Layout | undefined> {
-    const leaders = await this.#open(ASKING).leaders(topic);
+    // The direct lane so knows the same partitions, and no key returns to its old one when the pacing ends.
+    const leaders = await this.#open(DIRECT).leaders(topic);
     if (!leaders.length) return undefined;
     const layout = this.#dealer.layout(topic, leaders);
+    // A lane refuses a message for a partition that it does not know.
     const agrees = (lane: number): boolean => this.#partitionCounts.get(`${topic} ${lane}`) === leaders.length;
-    // The direct lane is asked only from the second time on, when its requests no longer queue.
-    const isKnown = this.#partitionCounts.has(`${topic} ${layout.lanes[0]}`);
-    const stale = [...new Set(isKnown ? [...layout.lanes, DIRECT] : layout.lanes)].filter((lane) => !agrees(lane));
-    // Lanes must agree on the number of partitions, or a key's partition would depend on its lane.
+    const stale = [...new Set(layout.lanes)].filter((lane) => !agrees(lane));
     await Promise.all(stale.map(async (lane) => this.#partitionCounts.set(`${topic} ${lane}`, (await this.#open(lane).leaders(topic)).length)));
     return layout.lanes.every(agrees) ? layout : undefined;
   }
 
-  #open(lane: number): LibrdkafkaWriter {
-    if (!this.#lanes.has(lane)) this.#lanes.set(lane, new LibrdkafkaWriter({ ...this.settings, ...OF_LANES }, this.log));
+  #open(lane: number): Lane {
+    if (!this.#lanes.has(lane)) this.#lanes.set(lane, new Lane({ ...this.settings, ...OF_LANES }, this.log));
     return this.#lanes.get(lane)!;
   }
 }

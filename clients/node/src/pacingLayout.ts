@@ -2,7 +2,7 @@
 
 import type { Outgoing } from "./transport";
 
-/** As many as the requests that an idempotent producer has in flight to each broker. */
+/** A broker works on so many batches of one producer at a time. */
 export const LANES = 5;
 /** Stands for the partition of messages that librdkafka may put anywhere, and for an unknown leader. */
 export const ANY = -1;

@@ -5,8 +5,12 @@
 
 /** A batch without an answer for so long no longer occupies its connection: its partition may be offline. */
 export const LATE_MS = 1000;
-/** No message is held for longer, so librdkafka's delivery timeout begins soon. */
-export const HOLD_MS = 2000;
+/** No message is held for longer. */
+export const HOLD_MS = 8000;
+/** Where all answers are slow, as on full processors, a batch is late only after so many usual waits. */
+const USUAL_WAITS = 3;
+/** Of the last answer in the usual wait. */
+const WEIGHT = 0.2;
 
 /** The held messages of one partition. */
 export class Backlog<Message> {
@@ -45,6 +49,7 @@ export class Schedule<Message> {
   readonly #connections = new Map<string, Connection<Message>>();
   /** These do not wait for a turn, in which they would hold up the other partitions again. */
   readonly #stuck: Backlog<Message>[] = [];
+  #usualMs = 0;
 
   add(backlog: Backlog<Message>, message: Message, now: number): void {
     if (!backlog.messages.length) {
@@ -54,19 +59,30 @@ export class Schedule<Message> {
     backlog.messages.push(message);
   }
 
-  /** The batches to hand over now. The caller sets `isAnswered` of each. */
-  due(now: number, everything = false): Batch<Message>[] {
+  /** Frees a batch's connection. */
+  noteAnswer(batch: Batch<Message>, now: number): void {
+    batch.isAnswered = true;
+    const waitMs = Math.min(now - batch.sentAt, 2 * this.#lateMs); // an outage is not usual
+    this.#usualMs += (waitMs - this.#usualMs) * WEIGHT;
+  }
+
+  /** The batches to hand over now. The caller notes the answer to each. */
+  due(now: number): Batch<Message>[] {
     const batches = this.#stuck.splice(0).map((backlog) => take(backlog, now));
     for (const connection of this.#connections.values()) {
       const { waiting } = connection;
-      while (waiting.length && isFree(connection, now)) {
+      while (waiting.length && isFree(connection, now - this.#lateMs)) {
         const batch = take(waiting.shift()!, now);
         connection.batch = batch.backlog.isStuck ? undefined : batch;
         batches.push(batch);
       }
-      while (waiting[0] && (everything || now - waiting[0].since > HOLD_MS)) batches.push(take(waiting.shift()!, now));
+      while (waiting[0] && now - waiting[0].since > HOLD_MS) batches.push(take(waiting.shift()!, now));
     }
     return batches;
+  }
+
+  get #lateMs(): number {
+    return Math.max(LATE_MS, USUAL_WAITS * this.#usualMs);
   }
 
   #connectionOf({ lane, leader }: Backlog<Message>): Connection<Message> {
@@ -76,9 +92,9 @@ export class Schedule<Message> {
   }
 }
 
-function isFree<Message>({ batch }: Connection<Message>, now: number): boolean {
+function isFree<Message>({ batch }: Connection<Message>, lateBefore: number): boolean {
   if (!batch || batch.isAnswered) return true;
-  if (now - batch.sentAt <= LATE_MS) return false;
+  if (batch.sentAt >= lateBefore) return false;
   batch.backlog.late = batch;
   return true;
 }

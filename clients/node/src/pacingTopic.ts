@@ -2,19 +2,13 @@
 
 import { ANY, type Layout, partitionOf } from "./pacingLayout";
 import { Backlog, LATE_MS } from "./pacingSchedule";
-import type { Outgoing } from "./transport";
+import type { Pending } from "./pending";
 
 /** The lane of messages that are not paced. */
 export const DIRECT = -1;
 const SLOW_MS = 50;
 /** A topic is paced once its messages have waited for longer than `SLOW_MS`, without a pause, for so long. */
 const BUSY_MS = 500;
-
-export interface Held {
-  record: Outgoing;
-  /** Gives the application's promise the lane's. */
-  resolve: (offset: Promise<string>) => void;
-}
 
 /**
  * Without a layout, all messages go to the direct lane. With another layout, keys belong to other lanes, so new messages
@@ -23,9 +17,9 @@ export interface Held {
 export class PacedTopic {
   lookUpAt = 0;
   #layout: Layout | undefined;
-  readonly #backlogs = new Map<number, Backlog<Held>>();
+  readonly #backlogs = new Map<number, Backlog<Pending>>();
   #next: Layout | undefined;
-  readonly #later: Held[] = [];
+  readonly #later: Pending[] = [];
   /** Messages without an answer, apart from those that wait for a switch. */
   #unanswered = 0;
   #answeredAt = 0;
@@ -52,11 +46,12 @@ export class PacedTopic {
   }
 
   /** Counts a message, and returns where it waits for its turn; undefined if it goes to the direct lane at once. */
-  sort(record: Outgoing): Backlog<Held> | undefined {
+  sort(message: Pending): Backlog<Pending> | undefined {
     this.#unanswered++;
     const layout = this.#layout;
     if (!layout) return undefined;
-    const partition = partitionOf(layout, record);
+    const partition = partitionOf(layout, message.record);
+    message.chosenPartition = partition === ANY ? null : partition;
     if (!this.#backlogs.has(partition)) {
       this.#backlogs.set(partition, new Backlog(layout.lanes[partition] ?? DIRECT, layout.leaders[partition] ?? ANY));
     }
@@ -89,12 +84,12 @@ export class PacedTopic {
   }
 
   /** Keeps a message until the switch has ended. */
-  wait(message: Held): void {
+  wait(message: Pending): void {
     this.#later.push(message);
   }
 
   /** Ends the switch if it can, or is stuck; returns the messages that have waited for it. */
-  endSwitch(now: number): Held[] {
+  endSwitch(now: number): Pending[] {
     if (this.#unanswered && now - this.#answeredAt < LATE_MS) return [];
     if (this.#unanswered) this.#stuck = { before: now, count: this.#unanswered };
     else this.#use(this.#next);

@@ -4,7 +4,6 @@ import type { Kafka } from "kafkajs";
 
 import { Codec, type Encoded } from "./codec";
 import { notBytes, notHeaders, notLike, notOptions, notText, tooMany } from "./mistakes";
-import { Pacer } from "./pacer";
 import { PLACEMENT_OPTIONS, placementOf, type PlacementOptions } from "./placement";
 import type { RegistrySettings } from "./registry";
 import { notInject, notInjected } from "./results";
@@ -56,7 +55,7 @@ export class Producer {
     }
     const parts = ({ kafka: settings, registry, log }: Connection): Parts => ({
       codec: new Codec(registry),
-      writer: new (mayPace(settings) ? Pacer : LibrdkafkaWriter)(ofProducer(settings), log),
+      writer: new LibrdkafkaWriter(ofProducer(settings), log, { paces: mayPace(settings) }),
     });
     const found = connection(kafka, options.schemaRegistry);
     this.#parts = found instanceof Promise ? found.then(parts) : parts(found);
@@ -73,7 +72,7 @@ export class Producer {
       notText("topic", topic) ?? notOptions("the third argument", more, SEND_OPTIONS) ?? notHeaders(more.headers) ?? tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers, partition, timestamp })`));
     if (!this.#tracing) return this.#send(topic, value, more);
-    return this.#tracing.send(topic, (ofSpan) => this.#send(topic, value, { ...more, headers: { ...more.headers, ...ofSpan } }));
+    return this.#tracing.send(topic, (ofSpan) => this.#send(topic, value, { ...more, headers: { ...more.headers, ...ofSpan } }), more.headers);
   }
 
   #send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } & PlacementOptions): Promise<string> {
@@ -109,7 +108,7 @@ export class Producer {
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call sendBytes(topic, value, key, headers, { partition, timestamp })`));
     const encoded = { value: bytesOf(value), key: bytesOf(key) };
     if (!this.#tracing) return this.#write(topic, headers, more, () => encoded);
-    return this.#tracing.send(topic, (ofSpan) => this.#write(topic, { ...headers, ...ofSpan }, more, () => encoded));
+    return this.#tracing.send(topic, (ofSpan) => this.#write(topic, { ...headers, ...ofSpan }, more, () => encoded), headers);
   }
 
   /** Ends when everything is delivered or refused. */
@@ -137,10 +136,11 @@ export class Producer {
   /** Messages of a topic go in the order in which they were sent, whichever is encoded first. */
   async #follow(topic: string, encoded: Promise<Outgoing>): Promise<string> {
     const before = this.#last.get(topic);
+    const sentAt = performance.now();
     const follow = async (): Promise<{ offset: Promise<string> }> => {
       const record = await encoded.finally(() => before);
       const { writer } = await this.#parts;
-      return { offset: writer.send(record) };
+      return { offset: writer.send(record, sentAt) };
     };
     const handed = follow();
     const last = handed.then(ignore, ignore).then(() => {

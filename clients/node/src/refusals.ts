@@ -57,6 +57,14 @@ export function interruption(error: unknown): Unavailable | undefined {
   return cause === undefined ? undefined : new Unavailable(`Kafka did not confirm a message, so send it again: ${cause}`, { cause: error });
 }
 
+export function timedOut(topic: string, settings: Settings, cause?: Error): Unavailable {
+  return new Unavailable(`Kafka at ${String(settings["bootstrap.servers"])} did not take a message for ${topic} in time`, { cause });
+}
+
+export function queueIsFull(topic: string): Unavailable {
+  return new Unavailable(`a message for ${topic} was not sent, because too many earlier ones wait for Kafka: send it later`);
+}
+
 /** Why a message was not written. */
 export function refusedMessage(error: KafkaError, { topic, key, value, partition, timestamp }: Outgoing, settings: Settings): Error {
   switch (error.code) {
@@ -72,14 +80,12 @@ export function refusedMessage(error: KafkaError, { topic, key, value, partition
     case UNKNOWN_PARTITION:
       return new SettingsError(partition === undefined ? missingTopic(topic) : missingPartition(topic, partition));
     case INVALID_RECORD:
-      if (key !== null) return error;
+      if (key !== null) return new InvalidMessage(`Kafka calls a message for ${topic} invalid: the broker's log says why`, { cause: error });
       return new InvalidMessage(`${topic} is compacted, so each of its messages needs a key: give this one a key`, {
         cause: error,
       });
     case TIMED_OUT:
-      return new Unavailable(`Kafka at ${String(settings["bootstrap.servers"])} did not take a message for ${topic} in time`, {
-        cause: error,
-      });
+      return timedOut(topic, settings, error);
     case TOPIC_REFUSED:
       return new SettingsError(refusedTopic(topic, "write to", settings));
     default:

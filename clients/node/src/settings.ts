@@ -70,11 +70,13 @@ const PRODUCER = {
   "message.max.bytes": 1_000_000_000,
   "linger.ms": 5,
 };
-const AGAINST_PACING = [
-  ...["linger.ms", "queue.buffering.max.ms", "max.in.flight", "max.in.flight.requests.per.connection"],
-  ...["partitioner", "queue.buffering.max.messages", "queue.buffering.max.kbytes"],
-];
-/** A shorter delivery timeout would be noticeably longer for a message that is held first. */
+/**
+ * With more, librdkafka reports a refused first batch as written once the second one is, and repeats batches after a
+ * change of leader. Kafka handles a connection's requests one at a time anyway. The second is another name for it.
+ */
+const ONE_IN_FLIGHT = { "max.in.flight.requests.per.connection": 1, "max.in.flight": undefined };
+const AGAINST_PACING = ["linger.ms", "queue.buffering.max.ms", "partitioner", "queue.buffering.max.messages", "queue.buffering.max.kbytes"];
+/** A shorter delivery timeout could be over while a message is held. */
 const PACED_DELIVERY_MS = 10_000;
 const CONSUMER = {
   "check.crcs": true,
@@ -152,19 +154,23 @@ export function isIdempotent(kafka: Settings): boolean {
 export function ofProducer(kafka: Settings): Settings {
   refuseIgnored(kafka);
   const settings = { ...PRODUCER, ...kafka };
-  return isIdempotent(settings) ? { ...TIMEOUTS, ...settings } : settings;
+  return isIdempotent(settings) ? { ...TIMEOUTS, ...settings, ...ONE_IN_FLIGHT } : settings;
+}
+
+/** How long a message may take until it counts as refused. For librdkafka, 0 means for ever. */
+export function deliveryMs(kafka: Settings): number {
+  return Number(kafka["delivery.timeout.ms"] ?? kafka["message.timeout.ms"] ?? 300_000) || Infinity;
 }
 
 /** Whether the application leaves it to the producer when to send, and how much to keep. */
 export function mayPace(kafka: Settings): boolean {
-  const deliveryMs = Number(kafka["delivery.timeout.ms"] ?? kafka["message.timeout.ms"]) || Infinity;
   const isLeft = AGAINST_PACING.every((name) => kafka[name] === undefined);
-  return isLeft && deliveryMs >= PACED_DELIVERY_MS && isIdempotent({ ...PRODUCER, ...kafka });
+  return isLeft && deliveryMs(kafka) >= PACED_DELIVERY_MS && isIdempotent({ ...PRODUCER, ...kafka });
 }
 
 /** A dead letter is safe before its original's offset is committed, whatever else is set. */
 export function ofLetters(kafka: Settings): Settings {
-  return { ...TIMEOUTS, ...kafka, ...PRODUCER, "linger.ms": 0 };
+  return { ...TIMEOUTS, ...kafka, ...PRODUCER, ...ONE_IN_FLIGHT, "linger.ms": 0 };
 }
 
 export function ofConsumer(kafka: Settings, group: string): Settings {

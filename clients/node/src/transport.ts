@@ -22,10 +22,6 @@ export interface Outgoing extends Placement {
   key: Buffer | null;
   value: Buffer | null;
   headers: Header[];
-  /** The timestamp of a message that was given none and is held back. */
-  createdAt?: number;
-  /** Since when a paced producer counts it as unanswered, by `performance.now()`. */
-  sortedAt?: number;
 }
 
 /** A record as it lies in its topic. */
@@ -54,8 +50,8 @@ export interface Reader {
 }
 
 export interface Writer {
-  /** Resolves to the record's offset once all in-sync replicas have it. */
-  send(record: Outgoing): Promise<string>;
+  /** Resolves to the record's offset once all in-sync replicas have it. Its timeout counts from `sentAt`, of `performance.now()`. */
+  send(record: Outgoing, sentAt?: number): Promise<string>;
   /** Ends when everything is delivered or refused. */
   close(): Promise<void>;
 }

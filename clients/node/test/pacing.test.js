@@ -48,7 +48,6 @@ test("a connection has one batch at a time, and batches grow meanwhile", () => {
   assert.deepEqual(handed(schedule, 20), [["c1"]]);
   batch.isAnswered = true;
   assert.deepEqual(handed(schedule, 30), [["b1", "b2"]]);
-  assert.deepEqual(handed(schedule, 40, true), [["a2"]]);
 });
 
 test("a partition without answers holds up its neighbour only once", () => {
@@ -67,6 +66,20 @@ test("a partition without answers holds up its neighbour only once", () => {
   }
 });
 
+test("a connection keeps one batch at a time if all answers are late, as on full processors", () => {
+  const schedule = new Schedule();
+  const backlogs = [0, 1, 2].map(() => new Backlog(0, 1));
+  const [underWay, most] = [[], []];
+
+  for (let now = 0; now < 60_000; now += 100) {
+    for (const backlog of backlogs) schedule.add(backlog, now, now);
+    while (now - underWay[0]?.sentAt > 2 * LATE_MS) schedule.noteAnswer(underWay.shift(), now);
+    most.push(underWay.push(...schedule.due(now)));
+  }
+
+  assert.equal(Math.max(...most.slice(100)), 1);
+});
+
 test("no message is held for long, although no batch is answered", () => {
   const schedule = new Schedule();
   for (let number = 0; number < 10; number++) schedule.add(new Backlog(0, 1), number, 0);
@@ -81,7 +94,7 @@ test("only a topic whose messages keep waiting is paced", () => {
     for (let now = 0; now <= 3000; now += gap) {
       while (sent[0] + wait <= now) topic.answered(sent[0], sent.shift() + wait);
       topic.restIfIdle(now);
-      topic.sort(RECORD);
+      topic.sort({ record: RECORD });
       sent.push(now);
     }
     return topic.isBusy;
@@ -92,8 +105,8 @@ test("only a topic whose messages keep waiting is paced", () => {
 
 test("messages change lanes only after all earlier ones are answered", () => {
   const topic = new PacedTopic();
-  topic.sort(RECORD);
-  topic.sort(RECORD);
+  topic.sort({ record: RECORD });
+  topic.sort({ record: RECORD });
   topic.offer(TWO, 0);
   topic.wait("later");
 
@@ -102,20 +115,20 @@ test("messages change lanes only after all earlier ones are answered", () => {
   topic.answered(0, LATE_MS * 1.8);
 
   assert.deepEqual(topic.endSwitch(LATE_MS * 1.9), ["later"]);
-  assert.ok(TWO.lanes.includes(topic.sort(RECORD).lane));
-  assert.equal(topic.sort({ ...RECORD, key: null }).lane, DIRECT);
+  assert.ok(TWO.lanes.includes(topic.sort({ record: RECORD }).lane));
+  assert.equal(topic.sort({ record: { ...RECORD, key: null } }).lane, DIRECT);
 });
 
 test("a stuck switch keeps the former layout until the stuck message is answered", () => {
   const topic = new PacedTopic();
   topic.offer(TWO, 0);
   topic.endSwitch(0);
-  const backlog = topic.sort(RECORD);
+  const backlog = topic.sort({ record: RECORD });
   topic.offer(THREE, 0);
   topic.wait("later");
 
   assert.deepEqual(topic.endSwitch(LATE_MS), ["later"]);
-  assert.equal(topic.sort(RECORD), backlog);
+  assert.equal(topic.sort({ record: RECORD }), backlog);
   topic.offer(THREE, LATE_MS);
   assert.equal(topic.isSwitching, false);
   topic.answered(0, LATE_MS);
@@ -124,8 +137,8 @@ test("a stuck switch keeps the former layout until the stuck message is answered
 });
 
 test("an application's own settings win over pacing", () => {
-  const own = [{ "linger.ms": 5 }, { "max.in.flight": 1 }, { partitioner: "consistent" }, { "enable.idempotence": false }, { "delivery.timeout.ms": 2000 }];
+  const own = [{ "linger.ms": 5 }, { partitioner: "consistent" }, { "enable.idempotence": false }, { "delivery.timeout.ms": 2000 }];
 
-  assert.ok(mayPace({ "compression.type": "zstd", "max.in.flight.requests.per.connection": undefined }));
+  assert.ok(mayPace({ "compression.type": "zstd", "linger.ms": undefined }));
   assert.deepEqual(own.filter(mayPace), []);
 });

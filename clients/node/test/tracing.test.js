@@ -145,3 +145,14 @@ test("spans name the version of their conventions, and only a single message's h
   assert.deepEqual(spans("process t").map((span) => "messaging.kafka.offset" in span.attributes), [true, false]);
   assert.match(spans("process t")[0].instrumentationScope.schemaUrl, /^https:\/\/opentelemetry.io\/schemas\//);
 });
+
+test("a traceparent of the caller stays, and the span links to it", async () => {
+  const traceparent = `00-${"7".repeat(32)}-${"9".repeat(16)}-01`;
+  const producer = new FakeProducer(FOLDER, { tracing: true });
+
+  await producer.send(TOPIC, VALUE, { headers: { traceparent } });
+  await producer.sendBytes(TOPIC, Buffer.from("raw"), Buffer.from("k"), { traceparent });
+
+  assert.deepEqual(producer.sent.map(({ headers }) => headers.traceparent), [traceparent, traceparent]);
+  assert.deepEqual(spans(`send ${TOPIC}`).map(({ links }) => links[0].context.spanId), ["9".repeat(16), "9".repeat(16)]);
+});

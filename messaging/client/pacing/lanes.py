@@ -7,14 +7,12 @@ from typing import Any
 
 from messaging.client.errors import SettingsError
 from messaging.client.pacing.layout import LaneDealer, Layout
-from messaging.client.poller import Poller
+from messaging.client.sending.poller import Poller
 
 log = logging.getLogger("messaging.client")
 
 DIRECT = -1
 """The lane of messages that are not paced."""
-_ASKING = 0
-"""The lane that asks for layouts. On the direct one, the question would queue behind all messages."""
 _OF_LANES = {"linger.ms": 1}
 """The batches have formed already. With 0, librdkafka would send the first message of each alone."""
 
@@ -40,17 +38,13 @@ class Lanes:
             return None
 
     def _look_up(self, topic: str) -> Layout | None:
-        self._open({_ASKING})
-        leaders = self.pollers[_ASKING].leaders(topic)
+        # The direct lane so knows the same partitions: no key returns to its old one after the pacing.
+        leaders = self.pollers[DIRECT].leaders(topic)
         if not leaders:
             return None
         layout = self._dealer.layout(topic, leaders)
         self._open(set(layout.lanes))
-        # The direct lane is asked only from the second time on, when its requests no longer queue.
-        is_known = (topic, layout.lanes[0]) in self._partition_counts
-        lanes = {*layout.lanes, DIRECT} if is_known else {*layout.lanes}
-        # Lanes must agree on the number of partitions, or a key's partition would depend on its lane.
-        for lane in lanes:
+        for lane in set(layout.lanes):  # a lane refuses a message for a partition that it does not know
             if self._partition_counts.get((topic, lane)) != len(leaders):
                 self._partition_counts[topic, lane] = len(self.pollers[lane].leaders(topic))
         agree = all(self._partition_counts[topic, lane] == len(leaders) for lane in layout.lanes)

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 LANES = 5
-"""As many as the requests that an idempotent producer has in flight to each broker."""
+"""A broker works on so many batches of one producer at a time."""
 ANY = -1
 """Stands for the partition of messages that librdkafka may put anywhere, and for an unknown leader."""
 _M = 0x5BD1E995

@@ -8,7 +8,7 @@ import math
 import queue
 import threading
 import time
-from collections import Counter, defaultdict, deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
@@ -21,8 +21,9 @@ from messaging.client.pacing.flood import Flood
 from messaging.client.pacing.lanes import DIRECT, Lanes
 from messaging.client.pacing.layout import Layout
 from messaging.client.pacing.schedule import Batch, Schedule
-from messaging.client.pacing.topic import Message, Pressure, Routing
-from messaging.client.poller import ReportingThread
+from messaging.client.pacing.topic import Pressure, Routing
+from messaging.client.sending.message import Outgoing
+from messaging.client.sending.poller import ReportingThread
 
 log = logging.getLogger("messaging.client")
 
@@ -73,23 +74,12 @@ class Pacer:
         self._look_ups: queue.SimpleQueue[_Topic | None] = queue.SimpleQueue()
         self._work: queue.SimpleQueue[Callable[[], object]] = queue.SimpleQueue()
         # Only the pacing thread uses the rest.
-        self._schedule: Schedule[Message] = Schedule()
-        self._unsent: defaultdict[int, deque[Message]] = defaultdict(deque)
+        self._schedule: Schedule[Outgoing] = Schedule()
+        self._unsent: defaultdict[int, deque[Outgoing]] = defaultdict(deque)
         """What each lane has not accepted yet."""
         self._switching: dict[_Topic, Routing] = {}
         self._sorted: dict[Delivery, None] = {}
         """The messages in `_schedule` and `_unsent`."""
-
-    def write(
-        self,
-        delivery: Delivery,
-        value: bytes | None,
-        key: bytes | None = None,
-        headers: Headers | None = None,
-    ) -> None:
-        """Writes a message; blocks while too many are unanswered."""
-        while not self.offer(delivery, value, key, headers):
-            time.sleep(_TICK_SECONDS)
 
     def offer(
         self,
@@ -109,21 +99,18 @@ class Pacer:
             elif self._flood.must_wait(now):
                 return False
             else:
-                is_taken = self._hold(topic.routing, topic, Message(delivery, value, key, headers))
+                is_taken = self._hold(topic.routing, topic, Outgoing(delivery, value, key, headers))
             if is_taken:
                 self._flood.note(now)
-                is_slow = topic.pressure.note(delivery, now) and not self._flood.is_on
-                if (is_slow or topic.routing) and now >= topic.look_up_at:
+                is_slow = topic.pressure.note(delivery, now)
+                may_gain = is_slow and not self._flood.is_on and not self._direct.is_throttled
+                if (may_gain or topic.routing) and now >= topic.look_up_at:
                     self._begin_look_up(topic)
         return is_taken
 
     def in_flight(self) -> tuple[Delivery, ...]:
         """The deliveries without a report."""
         return tuple({*tuple(self._unanswered), *self._direct.in_flight()})
-
-    def left(self) -> Counter[str]:
-        """Number of unreported messages by topic."""
-        return Counter(delivery.topic for delivery in self.in_flight())
 
     @contextmanager
     def waiting(self) -> Iterator[None]:
@@ -159,12 +146,11 @@ class Pacer:
             self._topics = {topic.name: topic for topic in self._topics.values() if topic.routing}
         return self._topics.setdefault(name, _Topic(name))
 
-    def _hold(self, routing: Routing, topic: _Topic, message: Message) -> bool:
+    def _hold(self, routing: Routing, topic: _Topic, message: Outgoing) -> bool:
         if len(self._unanswered) >= MOST_MESSAGES or self._bytes >= MOST_BYTES:
             return False
-        _check(message.headers or [])
+        message.check_headers()
         delivery = message.delivery
-        delivery.created_ms = time.time_ns() // 1_000_000
         delivery.after_answer = self._forget
         size = len(message.value or b"") + len(message.key or b"")
         self._bytes += size
@@ -209,10 +195,9 @@ class Pacer:
                 batch.messages[-1].delivery.add_done_callback(partial(self._answered, batch))
             self._send_unsent()
 
-    def _answered(self, batch: Batch[Message], _: object) -> None:
-        batch.is_answered = True
+    def _answered(self, batch: Batch[Outgoing], _: object) -> None:
         batch.messages = []
-        self._work.put(lambda: None)
+        self._work.put(partial(self._schedule.note_answer, batch, time.monotonic()))
 
     def _take_layout(self, topic: _Topic, layout: Layout) -> None:
         with self._lock:
@@ -236,7 +221,7 @@ class Pacer:
                 with self._lock:
                     topic.unanswered -= 1
 
-    def _sort(self, routing: Routing, message: Message) -> None:
+    def _sort(self, routing: Routing, message: Outgoing) -> None:
         if routing.is_switching:
             routing.wait(message)
             return
@@ -263,12 +248,3 @@ def _fail(delivery: Delivery, error: BaseException) -> None:
         delivery.refuse(error)
     else:
         log.error("the report on a message for %s failed", delivery.topic, exc_info=error)
-
-
-def _check(headers: Headers) -> None:
-    """Raises at once what librdkafka would raise when the message is handed over."""
-    for name, content in headers:
-        if not isinstance(name, str) or not isinstance(content, bytes | str | None):
-            raise TypeError(
-                f"the header {name!r} must have a str as its name, and bytes, str or None as its value"
-            )

@@ -1,26 +1,16 @@
 """Whether a topic is slow, and how its messages change lanes without losing their order."""
 
 from collections.abc import Iterable
-from typing import NamedTuple
 
 from messaging.client.delivery import Delivery
-from messaging.client.letters import Headers
 from messaging.client.pacing.lanes import DIRECT
 from messaging.client.pacing.layout import ANY, Layout
 from messaging.client.pacing.schedule import LATE_SECONDS, Backlog
+from messaging.client.sending.message import Outgoing
 
 SLOW_SECONDS = 0.05
 BUSY_SECONDS = 0.5
 """A topic is paced after so long without a pause, and without an answer within `SLOW_SECONDS`."""
-
-
-class Message(NamedTuple):
-    """The arguments of `Poller.offer`."""
-
-    delivery: Delivery
-    value: bytes | None
-    key: bytes | None
-    headers: Headers | None
 
 
 class Pressure:
@@ -53,11 +43,11 @@ class Routing:
 
     def __init__(self) -> None:
         self.layout: Layout | None = None
-        self._backlogs: dict[int, Backlog[Message]] = {}
+        self._backlogs: dict[int, Backlog[Outgoing]] = {}
         self._next: Layout | None = None
         self._earlier: list[Delivery] = []
         self._progress_at = 0.0
-        self._later: list[Message] = []
+        self._later: list[Outgoing] = []
 
     @property
     def is_switching(self) -> bool:
@@ -83,11 +73,11 @@ class Routing:
         self._earlier = list(earlier)
         self._progress_at = now
 
-    def wait(self, message: Message) -> None:
+    def wait(self, message: Outgoing) -> None:
         """Keeps a message until the switch has ended."""
         self._later.append(message)
 
-    def end_switch(self, now: float) -> list[Message]:
+    def end_switch(self, now: float) -> list[Outgoing]:
         """Ends the switch if it can, or is stuck; returns the messages that have waited for it."""
         earlier = [delivery for delivery in self._earlier if not delivery.done()]
         if len(earlier) < len(self._earlier):
@@ -100,11 +90,12 @@ class Routing:
         later, self._later, self._next = self._later, [], None
         return later
 
-    def backlog_of(self, message: Message) -> Backlog[Message] | None:
+    def backlog_of(self, message: Outgoing) -> Backlog[Outgoing] | None:
         """Returns where a message waits for its turn; None if it goes to the direct lane at once."""
         if self.layout is None:
             return None
         partition = self.layout.partition_of(message.key, message.delivery.placement.partition)
+        message.delivery.chosen_partition = partition
         if partition not in self._backlogs:
             leader = ANY if partition == ANY else self.layout.leaders[partition]
             lane = DIRECT if partition == ANY else self.layout.lanes[partition]

@@ -107,10 +107,6 @@ class FakeTopics:
         """No message is ever in flight."""
         return ()
 
-    def left(self) -> Counter[str]:
-        """No message is ever in flight."""
-        return Counter()
-
     def _refusal(self, topic: str, partition: int, size: int, key: bytes | None, ahead_ms: int) -> int:
         config = self._configs.get(topic)
         if config is None:

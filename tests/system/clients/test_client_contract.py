@@ -64,7 +64,6 @@ def test_timestamp_that_kafka_refuses_leaves_the_rest_of_its_batch_written_once_
     ]
     written = [number for number in range(600) if number - 2 not in bad]
 
-    # Kafka checks the order only after a producer's first batch for a partition.
     results, records = send([messages[:2], messages[2:]], kafka={"batch.num.messages": 50, "linger.ms": 100})
 
     assert contract.errors_of(results) == [
@@ -90,12 +89,10 @@ def test_refused_first_batch_of_one_partition_repeats_nothing_of_its_key_in_anot
 
 
 @pytest.mark.parametrize("refusals", [2, 3])
-def test_one_request_in_flight_writes_each_message_once_if_a_leader_dies_before_it_answers(
-    platform, send, refusals
-):
-    """With the default of five, a later batch overtakes the refused ones, and value-1 is written twice."""
+def test_each_message_is_written_once_if_a_leader_dies_before_it_answers(platform, send, refusals):
+    """With five requests in flight, a later batch would overtake the refused ones, and repeat value-1."""
     messages = [{"bytes": f"value-{number}", "key": "k"} for number in range(6)]
-    kafka = {"max.in.flight.requests.per.connection": 1, "batch.num.messages": 1}
+    kafka = {"max.in.flight.requests.per.connection": 5, "batch.num.messages": 1}
 
     with LeaderChange(platform.port(9092), b"value-1", refusals) as relay:
         _, records = send([messages[:1], messages[1:]], kafka=kafka | {"bootstrap.servers": relay.brokers})
@@ -116,9 +113,7 @@ def test_first_batch_that_kafka_refuses_is_not_acknowledged_because_a_later_one_
             [messages], kafka={"batch.num.messages": 1, "bootstrap.servers": relay.brokers}
         )
 
-    acknowledged = {number for number, error in enumerate(contract.errors_of(results)) if error is None}
-    assert len(acknowledged) > len(messages) / 2
-    assert acknowledged <= {record.number for record in records}
+    assert results == [record.offset for record in records] == [*range(len(messages))]
 
 
 def test_partition_of_a_missing_topic_is_reported_as_a_missing_topic(run, stream):

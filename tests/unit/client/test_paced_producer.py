@@ -17,6 +17,10 @@ PARTITIONS = 7
 PRODUCE = 0
 
 
+def is_paced(delivery):
+    return delivery.chosen_partition >= 0
+
+
 class Sender:
     """Sends numbered messages steadily."""
 
@@ -39,7 +43,7 @@ class Sender:
             time.sleep(0.004)
 
     def until_paced(self):
-        self.until(lambda: self.deliveries and self.deliveries[-1].created_ms)
+        self.until(lambda: self.deliveries and is_paced(self.deliveries[-1]))
         paced = self.deliveries[-1]
         self.until(paced.done)
 
@@ -66,7 +70,7 @@ def test_each_partition_keeps_its_order_when_pacing_begins_and_ends(slow):
 
         for _ in range(3):
             sender.send().result(10)
-        assert not all(delivery.created_ms for delivery in sender.deliveries[-3:])
+        assert not all(map(is_paced, sender.deliveries[-3:]))
 
     partitions = numbers_by_partition(slow)
     assert all(numbers == sorted(numbers) for numbers in partitions)
@@ -170,7 +174,7 @@ def test_a_flood_ends_the_pacing_in_order(slow, monkeypatch):
         sender.until_paced()
         monkeypatch.setattr(flood, "MOST_PER_SECOND", 10)
 
-        sender.until(lambda: not sender.deliveries[-1].created_ms)
+        sender.until(lambda: not is_paced(sender.deliveries[-1]))
 
     assert all(numbers == sorted(numbers) for numbers in numbers_by_partition(slow))
 

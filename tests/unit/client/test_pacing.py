@@ -11,7 +11,8 @@ from messaging.client.pacing.flood import DRAIN_SECONDS, MOST_PER_SECOND, Flood
 from messaging.client.pacing.lanes import DIRECT
 from messaging.client.pacing.layout import ANY, LANES, LaneDealer, Layout, murmur2
 from messaging.client.pacing.schedule import HOLD_SECONDS, LATE_SECONDS, Backlog, Schedule
-from messaging.client.pacing.topic import BUSY_SECONDS, Message, Pressure, Routing
+from messaging.client.pacing.topic import BUSY_SECONDS, Pressure, Routing
+from messaging.client.sending.message import Outgoing
 
 TWO = Layout(leaders=(1, 2), lanes=(0, 1))
 THREE = Layout(leaders=(1, 2, 3), lanes=(0, 1, 2))
@@ -22,7 +23,7 @@ def delivery():
 
 
 def message(key=b"k"):
-    return Message(delivery(), b"", key, None)
+    return Outgoing(delivery(), b"", key, None)
 
 
 def handed(schedule, now, **options):
@@ -82,6 +83,23 @@ def test_a_partition_without_answers_holds_up_its_neighbour_only_once():
         batches[-1].is_answered = True
 
         assert [batch.messages for batch in batches] == [[f"a{number + 2}"], ["b"]]
+
+
+def test_a_connection_keeps_one_batch_at_a_time_if_all_answers_are_late():
+    """As on full processors, where more requests would only make each slower."""
+    schedule = Schedule()
+    backlogs = [Backlog(lane=0, leader=1) for _ in range(3)]
+    under_way, most = [], []
+    for step in range(600):
+        now = step / 10
+        for backlog in backlogs:
+            schedule.add(backlog, step, now)
+        while under_way and now - under_way[0].sent_at > 2 * LATE_SECONDS:
+            schedule.note_answer(under_way.pop(0), now)
+        under_way += schedule.due(now)
+        most.append(len(under_way))
+
+    assert max(most[100:]) == 1
 
 
 @pytest.mark.parametrize("seed", range(20))
@@ -145,7 +163,8 @@ def test_messages_change_lanes_only_after_all_earlier_ones_are_answered():
     earlier[1].set_result(1)
 
     assert routing.end_switch(LATE_SECONDS * 1.9) == [later]
-    assert routing.backlog_of(later).lane in TWO.lanes
+    assert routing.backlog_of(later).lane == TWO.lanes[later.delivery.chosen_partition]
+    assert later.delivery.chosen_partition == TWO.partition_of(later.key, None)
     assert routing.backlog_of(message(key=None)).lane == DIRECT
 
 
@@ -168,7 +187,6 @@ def test_a_stuck_switch_keeps_the_former_layout_until_the_stuck_message_is_answe
     "own",
     [
         {"linger.ms": 5},
-        {"max.in.flight": 1},
         {"partitioner": "consistent"},
         {"enable.idempotence": "false"},
         {"queue.buffering.max.messages": 10},

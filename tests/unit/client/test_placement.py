@@ -2,14 +2,11 @@
 
 import asyncio
 from datetime import datetime
-from types import SimpleNamespace
 
 import pytest
 from confluent_kafka import KafkaError
 
-from messaging.client import InvalidMessage, Producer, SettingsError, refusals, resending
-from messaging.client.delivery import Delivery, Unseen
-from messaging.client.placement import Placement
+from messaging.client import InvalidMessage, Producer, SettingsError, refusals
 from messaging.client.testing import FakeProducer
 from tests.unit.client.conftest import ROOT
 
@@ -52,16 +49,6 @@ def test_message_that_waits_for_its_schema_in_an_event_loop_keeps_partition_and_
     assert broker.records("postponed", 1, partition=2)[0].timestamp()[1] == TIME
 
 
-def test_written_message_is_repeated_only_behind_its_key_in_the_same_partition():
-    def report(partition, error):
-        delivery = Delivery("t", Unseen(), Placement(partition))
-        return resending.Report(delivery, None, error, SimpleNamespace(key=lambda: b"k"))
-
-    reports = [report(0, KafkaError(KafkaError.INVALID_TIMESTAMP)), report(1, None), report(0, None)]
-
-    assert resending.to_repeat(reports) == [reports[0], reports[2]]
-
-
 def test_missing_partition_is_no_missing_topic(broker, topic):
     with Producer(broker.kafka) as producer:
         error = producer.send_bytes(topic, b"", partition=1).exception(10)
@@ -72,7 +59,7 @@ def test_missing_partition_is_no_missing_topic(broker, topic):
 
 def test_message_is_not_invalid_if_kafka_refuses_the_time_of_the_producers_clock(broker, topic):
     """The bridge and consumers would make dead letters of good messages."""
-    broker.refuse(PRODUCE, KafkaError.INVALID_TIMESTAMP, KafkaError.INVALID_TIMESTAMP)
+    broker.refuse(PRODUCE, KafkaError.INVALID_TIMESTAMP)
     with Producer(broker.kafka) as producer:
         error = producer.send_bytes(topic, b"").exception(10)
 

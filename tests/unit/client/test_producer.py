@@ -221,13 +221,13 @@ def test_a_callback_may_send_while_a_refused_batch_is_sent_again(broker, topic):
 
 
 def test_a_message_that_is_too_large_is_invalid(broker, topic):
-    broker.refuse(PRODUCE, TOO_LARGE, TOO_LARGE)
+    broker.refuse(PRODUCE, TOO_LARGE)
     with Producer(broker.kafka) as producer, pytest.raises(InvalidMessage, match=topic):
         producer.send_bytes(topic, b"").result(10)
 
 
 def test_a_message_without_a_key_for_a_compacted_topic_is_invalid(broker, topic):
-    broker.refuse(PRODUCE, INVALID_RECORD, INVALID_RECORD)
+    broker.refuse(PRODUCE, INVALID_RECORD)
     with Producer(broker.kafka) as producer, pytest.raises(InvalidMessage, match=f"{topic}.* key"):
         producer.send_bytes(topic, b"").result(10)
 

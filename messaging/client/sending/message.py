@@ -1,0 +1,38 @@
+"""A message on its way to Kafka. Pure."""
+
+from typing import NamedTuple
+
+from messaging.client.delivery import Delivery
+from messaging.client.letters import Headers
+
+_RECORD_BYTES = 36
+"""What Kafka adds to a record at most."""
+
+
+class Outgoing(NamedTuple):
+    """An encoded message, and where its result goes."""
+
+    delivery: Delivery
+    value: bytes | None
+    key: bytes | None
+    headers: Headers | None
+
+    @property
+    def size(self) -> int:
+        """About as many bytes as it takes in a batch."""
+        headers = sum(len(name) + len(content or b"") for name, content in self.headers or ())
+        return _RECORD_BYTES + len(self.value or b"") + len(self.key or b"") + headers
+
+    @property
+    def line(self) -> int | bytes | None:
+        """The same for the messages of a topic that must keep their order: a given partition, or the key."""
+        partition = self.delivery.placement.partition
+        return self.key if partition is None else partition
+
+    def check_headers(self) -> None:
+        """Raises at once what librdkafka would raise when a waiting message is handed over."""
+        for name, content in self.headers or ():
+            if not isinstance(name, str) or not isinstance(content, bytes | str | None):
+                raise TypeError(
+                    f"the header {name!r} must have a str as its name, and bytes, str or None as its value"
+                )

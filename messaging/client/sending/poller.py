@@ -1,0 +1,397 @@
+"""Passes messages to librdkafka, which batches, retries and orders them, and receives its delivery reports.
+
+Reports are received in a separate thread: the application's thread may be interrupted, and an event loop must
+not block.
+
+librdkafka's producer cannot go on after a refused batch, a fatal error, the loss of all brokers, or a long
+throttle. Each has the same cure: it gets no more messages, returns what it has not written, and a successor
+gets those first. The successor begins only after the last answer, so that no old request lands behind it.
+"""
+
+import logging
+import re
+import threading
+import time
+from collections import deque
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from functools import partial
+from typing import Any
+
+import confluent_kafka
+from confluent_kafka import KafkaError, KafkaException
+
+from messaging.client import refusals, settings
+from messaging.client.delivery import Delivery
+from messaging.client.known_brokers import BrokerWatcher
+from messaging.client.letters import Headers
+from messaging.client.login import LoginWatcher
+from messaging.client.refusals import RefusedClient
+from messaging.client.repeats import Repeats
+from messaging.client.sending import refused_batches
+from messaging.client.sending.allowance import PAUSE_SECONDS, Allowance
+from messaging.client.sending.message import Outgoing
+from messaging.client.sending.refused_batches import Report
+from messaging.client.sending.screen import MOST_PARKED, Screen
+
+log = logging.getLogger("messaging.client")
+
+POLL_SECONDS = 0.1
+REST_SECONDS = 1.0
+"""Pause between failures of librdkafka."""
+_FATAL = KafkaError._FATAL  # noqa: SLF001 - librdkafka's own codes begin like this
+_REFUSED_BATCH = KafkaError._GAPLESS_GUARANTEE  # noqa: SLF001
+_TIMED_OUT = KafkaError._MSG_TIMED_OUT  # noqa: SLF001
+_PURGED = (KafkaError._PURGE_QUEUE, KafkaError._PURGE_INFLIGHT)  # noqa: SLF001
+_GAPLESS = "enable.gapless.guarantee"
+_ONE_BY_ONE = {"batch.num.messages": 1, _GAPLESS: False}
+_BATCH_SIZE = 1_000_000
+"""librdkafka's default."""
+_BRIEF_SECONDS = 0.005
+_METADATA_SECONDS = 2.0
+_EXPIRY_SECONDS = 1.0
+"""How often librdkafka looks for messages whose time is over. It gets that long to report them itself."""
+_EXPECTED = re.compile(r"gap-less guarantee|gapless\.guarantee is experimental")
+"""librdkafka logs its stop at a refused batch as a fatal error, though this producer continues."""
+
+logging.getLogger("messaging.client.kafka").addFilter(lambda line: not _EXPECTED.search(line.getMessage()))
+logging.getLogger("messaging.client.kafka").addFilter(Repeats())
+
+
+class ReportingThread(threading.Thread):
+    """A thread that may run the callbacks of deliveries, which therefore must not wait for the producer."""
+
+
+class Poller(ReportingThread):
+    """A producer of librdkafka with its thread. Thread-safe."""
+
+    def __init__(
+        self, kafka: Mapping[str, Any], reporting: AbstractContextManager[Any] | None = None
+    ) -> None:
+        """Connects in the background. Raises a SettingsError if librdkafka rejects the settings.
+
+        It completes deliveries inside `reporting`, a lock that it may share with other pollers.
+        """
+        super().__init__(name="messaging-deliveries", daemon=True)
+        self._reporting = reporting or threading.RLock()
+        self._kafka = {_GAPLESS: settings.is_idempotent(kafka), **kafka}
+        self._login = LoginWatcher(self._kafka)
+        self._brokers = BrokerWatcher(self._kafka)
+        self._producer = self._create_producer()
+        self._began = time.monotonic()
+        self._most_messages, self._most_bytes = settings.queue_limits(kafka)
+        self._delivery_seconds = settings.delivery_seconds(kafka)
+        self._expire_at = 0.0
+        self._unanswered: dict[Delivery, None] = {}
+        """In the order in which they were sent."""
+        self._offering: list[None] = []
+        """One for each sender within `offer`. With a lock, a signal handler there could stop this thread."""
+        self._waiting: deque[Outgoing] = deque()
+        """A message leaves only after it is handed over, so that no sender overtakes it."""
+        self._added_bytes = self._removed_bytes = 0
+        """Of `_waiting`. Senders count the first, and this thread the second."""
+        self._returned: list[Report] | None = None
+        """What the producer has given back; None unless it is being replaced."""
+        self._failure: Any = None
+        """The error that replaces the producer, if its messages may not be sent again."""
+        self._allowance: Allowance | None = None
+        self._screens: dict[str, Screen] = {}
+        self._single: Poller | None = None
+        """Sends each message in its own batch."""
+        self._closing = threading.Event()
+        self.start()
+
+    def offer(
+        self,
+        delivery: Delivery,
+        value: bytes | None,
+        key: bytes | None = None,
+        headers: Headers | None = None,
+    ) -> bool:
+        """Writes a message unless too many are unanswered."""
+        if len(self._unanswered) >= self._most_messages:
+            return False
+        is_taken = False
+        self._offering.append(None)
+        try:
+            self._unanswered[delivery] = None
+            if self._waiting or self._allowance or self._returned is not None:
+                is_taken = self._keep(Outgoing(delivery, value, key, headers))
+            elif screen := self._screens.get(delivery.topic):
+                message = Outgoing(delivery, value, key, headers)
+                passes = screen.lets_pass(message)
+                is_taken = self._join_batch(message, screen) if passes else self._keep(message)
+            else:
+                is_taken = self._produce(delivery, value, key, headers)
+        finally:
+            self._offering.pop()
+            if not is_taken:
+                self._unanswered.pop(delivery, None)
+        return is_taken
+
+    @property
+    def is_throttled(self) -> bool:
+        """Whether Kafka has lately throttled it."""
+        return self._allowance is not None
+
+    def in_flight(self) -> tuple[Delivery, ...]:
+        """The deliveries without a report."""
+        own = tuple(self._unanswered)  # first: they move from here to the other producer
+        return own + (self._single.in_flight() if self._single else ())
+
+    def leaders(self, topic: str) -> list[int]:
+        """Refreshes a topic's metadata, and returns each partition's leader; none if Kafka does not say."""
+        try:
+            partitions = self._producer.list_topics(topic, timeout=_METADATA_SECONDS).topics[topic].partitions
+            return [partitions[number].leader for number in range(len(partitions))]
+        except (KafkaException, KeyError):
+            return []
+
+    def waiting(self) -> AbstractContextManager[None]:
+        """Has no lock to give up while the caller waits for deliveries; a `Pacer` has."""
+        return nullcontext()
+
+    def close(self) -> None:
+        """Waits until each message is delivered or refused, at most for `delivery.timeout.ms`."""
+        for delivery in tuple(self._unanswered):
+            if delivery.is_interrupted:
+                self._unanswered.pop(delivery, None)
+        self._closing.set()
+        self.join()
+        if self._single:
+            self._single.close()
+
+    def run(self) -> None:
+        """Receives reports until none are left."""
+        while self._unanswered or not self._closing.is_set():
+            try:
+                self._expire()
+                self._take_reports()
+                if self._returned is None:
+                    self._hand_over()
+                else:
+                    self._replace_producer(self._returned)
+            except Exception:  # from a callback of the application, or a certificate's file is gone
+                log.exception("the producer's thread has met an error, and goes on")
+                time.sleep(POLL_SECONDS)
+        self._producer = None
+
+    def _create_producer(self) -> Any:
+        own = {"throttle_cb": self._on_throttle}
+        kafka = self._login.settings() | self._brokers.settings() | own
+        return settings.create_client(confluent_kafka.Producer, kafka)
+
+    def _keep(self, message: Outgoing) -> bool:
+        if self._added_bytes - self._removed_bytes >= self._most_bytes:
+            return False
+        message.check_headers()
+        size = message.size
+        self._added_bytes += size
+        self._waiting.append(message)
+        return True
+
+    def _join_batch(self, message: Outgoing, screen: Screen) -> bool:
+        is_taken = self._produce(*message)
+        if is_taken:
+            screen.note_sent(message)
+        return is_taken
+
+    def _produce(
+        self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers | None
+    ) -> bool:
+        """Whether librdkafka has taken or refused the message; False if it is full or has stopped."""
+        partition, timestamp = delivery.placement
+        try:
+            self._producer.produce(
+                delivery.topic,
+                value,
+                key,
+                partition=delivery.chosen_partition if partition is None else partition,
+                timestamp=timestamp or delivery.created_ms,
+                headers=headers,
+                on_delivery=partial(self._on_report, delivery, headers),
+            )
+        except BufferError:
+            if len(self._producer):
+                return False
+            self._refuse(Outgoing(delivery, value, key, headers), KafkaError(KafkaError.MSG_SIZE_TOO_LARGE))
+        except KafkaException as refusal:
+            if refusal.args[0].code() == _FATAL:
+                return False
+            self._refuse(Outgoing(delivery, value, key, headers), refusal.args[0])
+        return True
+
+    def _hand_over(self) -> None:
+        now = time.monotonic()
+        if self._allowance and self._allowance.is_over(now):
+            self._allowance = None
+        for screen in self._screens.values():
+            for message, is_alone in screen.due():
+                if not (self._send_alone(message) if is_alone else self._produce(*message)):
+                    break
+        if not self._allowance:
+            self._send_waiting(self._most_bytes)
+        elif self._waiting and not len(self._producer):
+            allowed = self._allowance.begin_round(self._waiting[0].size, now)
+            self._allowance.note_round(self._send_waiting(allowed))
+
+    def _send_waiting(self, most_bytes: int) -> int:
+        """Hands waiting messages to librdkafka or to their topic's screen; returns their bytes."""
+        before = self._removed_bytes
+        for _ in range(len(self._waiting)):
+            if self._removed_bytes - before >= most_bytes or not self._pass_on(self._waiting[0]):
+                break
+            self._removed_bytes += self._waiting.popleft().size
+        return self._removed_bytes - before
+
+    def _pass_on(self, message: Outgoing) -> bool:
+        if message.delivery.is_answered:
+            return True
+        screen = self._screens.get(message.delivery.topic)
+        if screen is None:
+            return self._produce(*message)
+        if screen.lets_pass(message):
+            return self._join_batch(message, screen)
+        if len(screen.parked) >= MOST_PARKED:
+            return False
+        screen.park(message)
+        return True
+
+    def _send_alone(self, message: Outgoing) -> bool:
+        self._single = self._single or Poller(self._kafka | _ONE_BY_ONE, self._reporting)
+        is_taken = self._single.offer(*message)
+        if is_taken:
+            self._unanswered.pop(message.delivery, None)
+        return is_taken
+
+    def _take_reports(self) -> None:
+        is_parking = any(screen.parked for screen in self._screens.values())
+        is_holding = self._waiting or is_parking or self._allowance or self._returned is not None
+        try:
+            if self._closing.is_set() and not is_holding and len(self._producer):
+                self._producer.flush(POLL_SECONDS)  # sends lingering messages at once
+            else:
+                self._producer.poll(_BRIEF_SECONDS if is_holding else POLL_SECONDS)
+        except KafkaException as error:
+            if not error.args[0].fatal():
+                raise
+            self._give_up_producer()
+            if error.args[0].code() != _REFUSED_BATCH:
+                self._failure = error.args[0]
+                log.error("librdkafka gave up, and another producer takes over: %s", self._failure.str())  # noqa: TRY400
+        if self._brokers.take_loss():
+            log.warning("librdkafka has forgotten all brokers, and another producer takes over")
+            self._give_up_producer()
+        refusal, self._login.refusal = self._login.refusal, None
+        if refusal and self._unanswered:
+            self._failure = refusal
+            self._give_up_producer()
+
+    def _on_throttle(self, event: Any) -> None:
+        seconds = event.throttle_time
+        if seconds and self._allowance is None:
+            log.warning("Kafka throttles this producer: it is over its quota, or a disk is nearly full")
+            self._allowance = Allowance(seconds, time.monotonic())
+            self._give_up_producer()  # it would send all that it has in full batches
+        elif seconds and self._allowance:
+            self._allowance.note_throttle(seconds, time.monotonic())
+        if seconds > 2 * PAUSE_SECONDS:
+            self._give_up_producer()  # it would wait that long even if the quota is removed
+        if callback := self._kafka.get("throttle_cb"):
+            callback(event)
+
+    def _give_up_producer(self) -> list[Report]:
+        if self._returned is None:
+            self._returned = []
+        return self._returned
+
+    def _replace_producer(self, returned: list[Report]) -> None:
+        """Does so once the producer has reported on all of its messages."""
+        if self._offering:  # a sender may not know yet
+            return
+        self._producer.purge(in_flight=False, blocking=False)
+        if len(self._producer) or (self._single and self._single.in_flight()):
+            return
+        if self._failure:
+            for report in returned:
+                self._refuse(report.message, self._failure)
+            self._failure = None
+            time.sleep(max(0, self._began + REST_SECONDS - time.monotonic()))
+        parked = [message for screen in self._screens.values() for message in screen.take_parked()]
+        for batch in refused_batches.batches_of(returned):
+            self._learn_from(batch)
+        left = {message.delivery: message for message in (*(report.message for report in returned), *parked)}
+        again = [left[delivery] for delivery in tuple(self._unanswered) if delivery in left]
+        self._waiting.extendleft(reversed(again))
+        self._removed_bytes -= sum(message.size for message in again)
+        returned.clear()
+        self._producer = self._create_producer()
+        self._began = time.monotonic()
+        self._returned = None
+
+    def _learn_from(self, batch: Sequence[Report]) -> None:
+        """Refuses what is surely invalid in a refused batch, and keeps the next batch from the same fate."""
+        for report in refused_batches.guilty(batch):
+            self._refuse(report.message, report.error)
+        topic = batch[0].message.delivery.topic
+        accepted = self._screens.setdefault(topic, Screen()).accepted
+        if batch[0].error.code() != KafkaError.MSG_SIZE_TOO_LARGE:
+            accepted.doubt_records()
+        elif len(batch) == 1 or not all(accepted.has_proved_size(report.message) for report in batch):
+            accepted.doubt_sizes()
+        else:
+            size = refused_batches.smaller_batch_size(int(self._kafka.get("batch.size", _BATCH_SIZE)), batch)
+            log.warning("a batch was too large for %s: batch.size is now %d", topic, size)
+            self._kafka["batch.size"] = size
+
+    def _expire(self) -> None:
+        """Refuses the messages whose time is over. librdkafka counts it only from their hand-over."""
+        now = time.monotonic()
+        if now < self._expire_at:
+            return
+        self._expire_at = now + _EXPIRY_SECONDS
+        latest = now - self._delivery_seconds - _EXPIRY_SECONDS
+        for delivery in [each for each in tuple(self._unanswered) if each.sent_at < latest]:
+            self._refuse(Outgoing(delivery, None, None, None), KafkaError(_TIMED_OUT))
+
+    def _on_report(self, delivery: Delivery, headers: Headers | None, error: Any, record: Any) -> None:
+        """Must not raise, because an exception ends librdkafka's poll."""
+        if error is not None:
+            message = Outgoing(delivery, record.value(), record.key(), headers)
+            if self._is_returned(error.code()):
+                self._give_up_producer().append(Report(message, error, record.partition()))
+            else:
+                self._refuse(message, error)
+            return
+        try:
+            with self._reporting:
+                if not delivery.is_answered:
+                    delivery.set_result(record.offset())
+        except BaseException:
+            log.exception("the report on a message for %s failed", delivery.topic)
+        finally:
+            self._unanswered.pop(delivery, None)
+
+    def _is_returned(self, code: int) -> bool:
+        """Whether a message with this error may yet be written by the next producer."""
+        if code in refusals.OF_BATCH:
+            return not self._kafka.items() >= _ONE_BY_ONE.items()
+        # A producer that has stopped says of what it has not sent that its time is over.
+        return code in _PURGED or (code == _TIMED_OUT and self._returned is not None)
+
+    def _refuse(self, message: Outgoing, error: Any) -> None:
+        delivery = message.delivery
+        if isinstance(error, RefusedClient):
+            reason: Exception = RefusedClient(error.args[0], str(error))
+        else:
+            reason = refusals.of_message(error, delivery, message.value, message.key, self._kafka)
+        # A sender must not wait for the lock: its holder may be a callback that waits to send.
+        is_sender = not isinstance(threading.current_thread(), ReportingThread)
+        try:
+            with nullcontext() if is_sender else self._reporting:
+                if not delivery.is_answered:
+                    delivery.refuse(reason)
+        except BaseException:
+            log.exception("the report on a message for %s failed", delivery.topic)
+        finally:
+            self._unanswered.pop(delivery, None)

@@ -1,0 +1,158 @@
+"""What a producer sends while Kafka throttles it, and after Kafka has refused a batch."""
+
+import asyncio
+import time
+from random import Random
+
+import pytest
+from confluent_kafka import KafkaError
+
+from messaging.client import Producer, Unavailable
+from messaging.client import producer as producer_module
+from messaging.client.delivery import Delivery, Unseen
+from messaging.client.placement import Placement
+from messaging.client.sending import allowance, poller, refused_batches
+from messaging.client.sending.allowance import CALM_SECONDS, FIRST_BYTES, PAUSE_SECONDS, Allowance
+from messaging.client.sending.message import Outgoing
+from messaging.client.sending.refused_batches import Report
+from messaging.client.sending.screen import Screen
+from tests.fakes.client_brokers import Broker
+from tests.support import harness
+
+HOUR = 3_600_000
+BLAMELESS = KafkaError._INVALID_DIFFERENT_RECORD
+
+
+def message(key=b"k", ahead=None, size=0):
+    timestamp = None if ahead is None else time.time_ns() // 10**6 + ahead
+    return Outgoing(Delivery("t", Unseen(), Placement(None, timestamp)), bytes(size), key, None)
+
+
+def test_rounds_begin_after_a_pause_and_grow_only_when_they_are_full():
+    rounds = Allowance(240, 0)
+    assert rounds.begin_round(100, PAUSE_SECONDS - 1) == rounds.begin_round(10**6, 200) == 0
+
+    assert rounds.begin_round(100, PAUSE_SECONDS) == FIRST_BYTES
+    rounds.note_round(100)
+    assert rounds.begin_round(100, 6) == FIRST_BYTES
+    rounds.note_round(FIRST_BYTES)
+    rounds.note_throttle(0.5, 7)
+    assert rounds.begin_round(100, 7) > FIRST_BYTES
+    rounds.note_throttle(2, 8)
+    assert (rounds.begin_round(100, 9), rounds.begin_round(100, 10)) == (0, FIRST_BYTES)
+
+
+def test_rounds_end_only_after_writes_without_a_throttle():
+    rounds = Allowance(2, 0)
+    assert not rounds.is_over(1000)
+
+    rounds.begin_round(100, 1000)
+    rounds.note_throttle(0.1, 1010)
+
+    assert (rounds.is_over(1009 + CALM_SECONDS), rounds.is_over(1011 + CALM_SECONDS)) == (False, True)
+
+
+def test_a_producer_does_not_wait_out_a_throttle_of_minutes(monkeypatch):
+    for module in (allowance, poller):
+        monkeypatch.setattr(module, "PAUSE_SECONDS", 0.1)
+    broker = Broker()
+    broker.create("held")
+    throttles = []
+    values = [b"%d" % number for number in range(300)]
+    with Producer(broker.kafka | {"throttle_cb": throttles.append}) as producer:
+        broker.throttle(240_000)
+        producer.send_bytes("held", values[0]).result(30)
+        harness.wait_for(lambda: throttles, "the throttle", pause=0.01)
+
+        deliveries = [producer.send_bytes("held", value) for value in values[1:]]
+
+        assert deliveries[-1].result(30) == 299
+    assert broker.values("held", 300) == values
+
+
+@pytest.mark.parametrize(
+    ("codes", "ahead", "expected"),
+    [
+        ([KafkaError.MSG_SIZE_TOO_LARGE], None, [0]),
+        ([KafkaError.MSG_SIZE_TOO_LARGE] * 2, None, []),
+        ([BLAMELESS, KafkaError.INVALID_TIMESTAMP], HOUR, [1]),
+        ([KafkaError.INVALID_RECORD, BLAMELESS, KafkaError.INVALID_RECORD], None, [0, 2]),
+        ([KafkaError.INVALID_RECORD, BLAMELESS, KafkaError.INVALID_RECORD], HOUR, []),
+    ],
+)
+def test_a_message_of_a_refused_batch_is_refused_at_once_only_if_the_reason_is_known(codes, ahead, expected):
+    batch = [Report(message(ahead=ahead), KafkaError(code), 0) for code in codes]
+
+    assert refused_batches.guilty(batch) == [batch[number] for number in expected]
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_no_bad_message_joins_a_batch_and_each_key_keeps_its_order(seed):
+    """Batches and lone messages are answered independently of each other, each in their order."""
+    draw = Random(seed)  # noqa: S311
+    screen = Screen()
+    screen.accepted.doubt_records()
+    screen.accepted.doubt_sizes()
+    under_way = {False: [], True: []}
+    sent, written, alone = [], [], 0
+
+    def is_bad(each):
+        ahead = each.delivery.placement.timestamp - each.delivery.created_ms
+        return not -24 * HOUR < ahead < HOUR or each.size > 900 or each.key is None
+
+    while len(sent) < 1000 or screen.parked or any(under_way.values()):
+        if len(sent) < 1000:
+            usual = {"key": b"%d" % draw.randrange(9), "ahead": -draw.randrange(9 * HOUR)}
+            fault = draw.choice([{"key": None}, {"ahead": 2 * HOUR}, {"size": 1000}, *[{}] * 57])
+            sent.append(message(**usual | {"size": draw.randrange(500)} | fault))
+            if screen.lets_pass(sent[-1]):
+                under_way[False].append(sent[-1])
+                screen.note_sent(sent[-1])
+            else:
+                screen.park(sent[-1])
+        for each, is_alone in screen.due():
+            under_way[is_alone].append(each)
+            alone += is_alone
+        is_alone = draw.random() < 0.3
+        for each in [under_way[is_alone].pop(0) for _ in under_way[is_alone][:3]]:
+            assert is_alone or not is_bad(each)
+            if is_bad(each):
+                each.delivery.refuse(ValueError())
+            else:
+                written.append(each)
+                each.delivery.set_result(0)
+
+    valid = [each for each in sent if not is_bad(each)]
+    assert sorted(written, key=lambda each: each.key) == sorted(valid, key=lambda each: each.key)
+    assert alone < len(sent) - len(valid) + 40
+
+
+def test_a_timeout_counts_from_send_also_for_a_message_that_waits_for_room(broker, topic):
+    async def main():
+        kafka = broker.kafka | {"queue.buffering.max.messages": 1, "delivery.timeout.ms": 300}
+        async with Producer(kafka) as producer:
+            sent = asyncio.gather(
+                *(producer.send_bytes(topic, b"") for _ in range(100)), return_exceptions=True
+            )
+            return await asyncio.wait_for(sent, 25)
+
+    broker.stop()
+
+    assert all(isinstance(error, Unavailable) for error in asyncio.run(main()))
+
+
+def test_an_event_loop_cannot_pile_up_messages_without_end(broker, topic, monkeypatch):
+    async def main():
+        async with Producer(broker.kafka | {"queue.buffering.max.messages": 1}) as producer:
+            sent = [producer.send_bytes(topic, b"") for _ in range(30)]
+            broker.start()
+            return await asyncio.gather(*sent, return_exceptions=True)
+
+    monkeypatch.setattr(producer_module, "MOST_POSTPONED", 5)
+    monkeypatch.setattr(producer_module, "BEHIND_SECONDS", 0)
+    broker.stop()
+
+    results = asyncio.run(main())
+
+    assert results[:6] == [*range(6)]
+    assert all(isinstance(error, Unavailable) for error in results[6:])
