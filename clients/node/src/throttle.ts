@@ -70,8 +70,8 @@ export class Throttle {
     } else if (worked === false) {
       lane.outages++;
       if (!outages) this.#changeLimit(-1);
-      // The fault is with this key, not with the load.
-      else if (outages === 1 && !this.isFailing) this.#changeLimit(1);
+      // The fault is with this key, not with the load, even if another key has just failed, too.
+      else if (outages === 1 && this.#hasWorked && this.#others.outages < this.mostOutages) this.#changeLimit(1);
     }
   }
 

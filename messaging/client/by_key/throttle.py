@@ -78,7 +78,8 @@ class Throttle:
             lane.outages += 1
             if not outages:
                 self._change_limit(-1)
-            elif outages == 1 and not self.is_failing:  # the fault is with this key, not with the load
+            elif outages == 1 and self._has_worked and self._others.outages < self._most_outages:
+                # The fault is with this key, not with the load, even if another key has just failed, too.
                 self._change_limit(1)
 
     def _change_limit(self, calls: int) -> None:

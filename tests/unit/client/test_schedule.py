@@ -68,7 +68,8 @@ class Member:
         self.partition = Partition(inherited)
         self.call = call
         self.running = []
-        self._begun = itertools.count()
+        self.ties = itertools.count()
+        """Orders the calls that end at the same time."""
         self.finished = []
         """Pairs of a time and a record."""
 
@@ -82,7 +83,7 @@ class Member:
                 job.record.key() != run[-1].record.key() for run in self.running
             )
             seconds, worked = self.call(job.record)
-            heapq.heappush(self.running, (self.now + seconds, next(self._begun), worked, job))
+            heapq.heappush(self.running, (self.now + seconds, next(self.ties), worked, job))
         self.now = min([self.now + TICK, *(run[0] for run in self.running[:1])])
         while self.running and self.running[0][0] <= self.now:
             _, _, worked, job = heapq.heappop(self.running)
@@ -299,11 +300,13 @@ def test_a_device_that_is_back_gets_its_message_on_a_quiet_stream():
     member.run_until(lambda: member.finished, seconds=110)
 
 
-def test_keys_that_are_refused_cost_the_others_no_calls():
+@pytest.mark.parametrize("seed", range(3))
+def test_keys_that_are_refused_cost_the_others_no_calls(seed):
     member = Member(lambda record: (0.001, False) if int(record.key()) % 4 == 0 else (0.2, True), 64)
+    member.ties = iter(random.Random(seed).random, None)  # noqa: S311 - repeatable test data
     member.fetch(fleet(4000))
 
-    member.run_until(lambda: len(member.finished) == 3000, seconds=2 * 3000 * 0.2 / 64)
+    member.run_until(lambda: len(member.finished) == 3000, seconds=1.25 * 3000 * 0.2 / 64)
 
 
 @pytest.mark.parametrize(("down", "is_failing"), [({b"0"}, False), ({b"0", b"1", b"2"}, True)])
