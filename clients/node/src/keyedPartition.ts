@@ -28,9 +28,7 @@ export class KeyedPartition implements AssignedPartition {
   isDeleted = false;
   error: unknown;
   readonly #gone = new AbortController();
-  /** Its messages that are in the handler. */
-  #calls = 0;
-  /** These, and those whose failure is being reported, or whose dead letter is being written. */
+  /** Its messages that are in the handler, whose failure is being reported, or whose dead letter is being written. */
   #atWork = 0;
   #finished = 0;
   /** Whether the reader waits for `wake` before it asks for more records. */
@@ -72,7 +70,7 @@ export class KeyedPartition implements AssignedPartition {
   /** A key that waits while the others go on is no standstill. */
   get standsAt(): number | undefined {
     const waitsForAll = !this.backlog.isEmpty && (this.isPaused || this.scheduler.throttle.isFailing);
-    return this.#calls || this.backlog.holdsOthersBack || waitsForAll ? this.#finished : undefined;
+    return this.#atWork || this.backlog.holdsOthersBack || waitsForAll ? this.#finished : undefined;
   }
 
   add(records: Rec[]): void {
@@ -99,15 +97,10 @@ export class KeyedPartition implements AssignedPartition {
     return this.#left;
   }
 
-  /** Counts a call of the handler. `endCall` and `release` follow. */
+  /** Counts a call of the handler. `release` follows. */
   beginCall(): void {
-    this.#calls++;
     this.#atWork++;
     this.#askForMore();
-  }
-
-  endCall(): void {
-    this.#calls--;
   }
 
   noteFinished(): void {

@@ -93,7 +93,7 @@ export class Scheduler {
   }
 
   #succeed(job: Job<KeyedPartition>): void {
-    this.#endCall(job, true);
+    this.#schedule.endCall(job, true);
     this.#finish(job);
     job.partition.release();
   }
@@ -108,7 +108,7 @@ export class Scheduler {
   /** Reports the failure, or writes the dead letter. Both may take long, so other calls begin meanwhile. */
   async #fail(job: Job<KeyedPartition>, failure: Failure): Promise<void> {
     const { partition, record, tries } = job;
-    this.#endCall(job, failure.isOutage || failure.error instanceof RegistryError ? false : undefined);
+    this.#schedule.endCall(job, failure.isOutage || failure.error instanceof RegistryError ? false : undefined);
     // Not at once: an error that ends the consumer should first stop its partition.
     setImmediate(() => this.#startCalls());
     try {
@@ -119,11 +119,6 @@ export class Scheduler {
       partition.crash(error);
     }
     partition.release();
-  }
-
-  #endCall(job: Job<KeyedPartition>, worked: boolean | undefined): void {
-    this.#schedule.endCall(job, worked);
-    job.partition.endCall();
   }
 
   #finish(job: Job<KeyedPartition>): void {
