@@ -231,7 +231,7 @@ export class LibrdkafkaReader implements Reader {
 
   /** librdkafka 2.16 closes a cooperative member without partitions, and does not leave its group. A static member is meant to stay. */
   #leaveIfIdle(): void {
-    const consumer = this.#consumer as KafkaConsumer & { assignments(): TopicPartition[]; unsubscribe(): void };
+    const consumer = this.#consumer;
     const isCooperative = String(this.settings["partition.assignment.strategy"]).includes("cooperative");
     if (isCooperative && !this.settings["group.instance.id"] && consumer.isConnected() && !consumer.assignments().length) consumer.unsubscribe();
   }
