@@ -30,6 +30,8 @@ class Assignment:
     """The partitions of a consumer. Its methods take the consumer of confluent-kafka."""
 
     kafka: Mapping[str, Any]
+    topic: str
+    """One that the consumer reads."""
     partitions: dict[tuple[str, int], Partition]
     create: Callable[[DamageGate, Progress | None], Partition]
     counts: Mapping[str, int]
@@ -94,12 +96,28 @@ class Assignment:
             fetching.discard(consumer, 0)
             while self.stop.waits_for_handlers and not all(each.join(0) for each in self.partitions.values()):
                 self._take_turn(consumer)
-            if self.commits.join_state.is_rebalancing:
-                # If the rebalance goes on, this times out, and librdkafka repeats it on a new connection.
-                self.commits.commit_all(consumer, self.partitions)
-            deadline = min(time.monotonic() + SETTLE_SECONDS, self.stop.deadline - LEAVE_SECONDS / 2)
-            while not self.commits.join_state.is_settled and time.monotonic() < deadline:
-                self._take_turn(consumer)
+            self._settle(consumer)
+
+    def _settle(self, consumer: Any) -> None:
+        """Waits for the end of a rebalance, or for a connection on which no request to join blocks others."""
+        state = self.commits.join_state
+        if state.is_rebalancing:
+            # If the rebalance goes on, either request times out, and librdkafka connects again.
+            self.commits.commit_all(consumer, self.partitions)
+            if not self.partitions:
+                with contextlib.suppress(KafkaException):
+                    consumer.committed([TopicPartition(self.topic, 0)], _TURN_SECONDS)
+        self._wait(consumer, lambda: state.is_settled)
+        if state.is_rebalancing and not self.partitions and not self.kafka.get("group.instance.id"):
+            # `close` would ask to leave at once, and only once. This waits for the new connection.
+            leaves = state.leaves
+            consumer.unsubscribe()
+            self._wait(consumer, lambda: state.leaves > leaves)
+
+    def _wait(self, consumer: Any, is_over: Callable[[], bool]) -> None:
+        deadline = min(time.monotonic() + SETTLE_SECONDS, self.stop.deadline - LEAVE_SECONDS / 2)
+        while not is_over() and time.monotonic() < deadline:
+            self._take_turn(consumer)
 
     def _take_turn(self, consumer: Any) -> None:
         fetching.discard(consumer, _TURN_SECONDS)

@@ -331,6 +331,7 @@ class Consumer:
             after_close.callback(self._scheduler.close)
         return Assignment(
             kafka=self._kafka,
+            topic=self._topics[0],
             partitions=self._partitions,
             create=partial(self._create_partition, work),
             counts=start.partition_counts,

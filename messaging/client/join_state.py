@@ -8,6 +8,7 @@ import re
 import time
 
 _CHANGE = re.compile(r" changed join state \S+ -> (\S+) ")
+_LEAVE = '": leave (in state '
 _SETTLE_SECONDS = 0.1
 """A member that has given partitions up is steady for a moment, before it joins again."""
 
@@ -18,6 +19,8 @@ class JoinState:
     def __init__(self) -> None:
         self.rebalancing_since: float | None = None
         self._changed_at = -math.inf
+        self.leaves = 0
+        """How often the consumer has left its group."""
 
     @property
     def is_rebalancing(self) -> bool:
@@ -31,6 +34,7 @@ class JoinState:
 
     def note(self, line: str) -> None:
         """Takes a line of librdkafka's log."""
+        self.leaves += _LEAVE in line
         if change := _CHANGE.search(line):
             self._changed_at = now = time.monotonic()
             self.rebalancing_since = None if change[1] == "steady" else self.rebalancing_since or now

@@ -5,6 +5,7 @@
  */
 
 const CHANGE = / changed join state \S+ -> (\S+) /;
+const LEAVE = '": leave (in state ';
 /** A member that has given partitions up is steady for a moment, before it joins again. */
 const SETTLE_MS = 100;
 
@@ -12,6 +13,8 @@ const SETTLE_MS = 100;
 export class JoinState {
   /** Infinity while the member is steady. */
   rebalancingSince = Infinity;
+  /** How often the consumer has left its group. */
+  leaves = 0;
   #changedAt = -Infinity;
 
   /** Whether the consumer joins its group, or takes or gives up partitions. */
@@ -26,6 +29,7 @@ export class JoinState {
 
   /** Takes a line of librdkafka's log. */
   note(line: string): void {
+    if (line.includes(LEAVE)) this.leaves++;
     const state = CHANGE.exec(line)?.[1];
     if (!state) return;
     this.#changedAt = performance.now();

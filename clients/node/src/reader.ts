@@ -202,17 +202,28 @@ export class LibrdkafkaReader implements Reader {
     await this.#disconnect();
   }
 
-  /** Stays in the group until a last commit can succeed. */
+  /** Waits for the end of a rebalance, or for a connection on which no request to join blocks others. */
   async #settle(): Promise<void> {
     const { joinState } = this.#commitPace;
-    if (this.#hasFailed || !this.#consumer.isConnected() || this.#isDisconnecting) return;
-    if (joinState.isRebalancing) {
-      // If the rebalance goes on, this times out, and librdkafka repeats it on a new connection.
+    const isOpen = (): boolean => !this.#hasFailed && this.#consumer.isConnected() && !this.#isDisconnecting;
+    const wait = async (isOver: () => boolean): Promise<void> => {
+      const deadline = Math.min(performance.now() + SETTLE_MS, this.deadline - LEAVE_MS / 2);
+      while (!isOver() && isOpen() && performance.now() < deadline) await sleep(SETTLE_TURN_MS);
+    };
+    if (isOpen() && joinState.isRebalancing) {
+      // If the rebalance goes on, either request times out, and librdkafka connects again.
       this.#assignment.store(this.#consumer);
       commit(this.#consumer, this.#assignment.stored);
+      const asked = this.#partitions.size ? [] : this.#topics.map((topic) => ({ topic, partition: 0 }));
+      await librdkafka.commitsOf(this.#consumer, asked, SETTLE_TURN_MS).catch(() => undefined);
     }
-    const deadline = Math.min(performance.now() + SETTLE_MS, this.deadline - LEAVE_MS / 2);
-    while (!joinState.isSettled && !this.#hasFailed && performance.now() < deadline) await sleep(SETTLE_TURN_MS);
+    await wait(() => joinState.isSettled);
+    if (isOpen() && joinState.isRebalancing && !this.#partitions.size && !this.settings["group.instance.id"]) {
+      // A closing consumer would ask to leave at once, and only once. This waits for the new connection.
+      const { leaves } = joinState;
+      this.#consumer.unsubscribe();
+      await wait(() => joinState.leaves > leaves);
+    }
   }
 
   /** Closes the consumer, after the wait for its handlers. Pending rebalances come first, or closing would never end. */
