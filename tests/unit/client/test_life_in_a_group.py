@@ -18,9 +18,9 @@ from tests.support.harness import wait_for
 
 pytestmark = harness.needs("node", "npm")
 TOPIC = "readings"
-OFFSET_FETCH, LEAVE_GROUP = 9, 13
+OFFSET_FETCH, HEARTBEAT, LEAVE_GROUP = 9, 12, 13
 GROUP = {
-    "session.timeout.ms": 4000,
+    "session.timeout.ms": 3000,
     "heartbeat.interval.ms": 100,
     "partition.assignment.strategy": "cooperative-sticky",
 }
@@ -118,14 +118,13 @@ def test_a_stop_ends_while_the_broker_hangs(launch, broker):
 def test_a_stop_during_a_rebalance_repeats_no_message(launch, broker):
     send(broker, b"a", b"b")
     program = launch({"debug": "cgrp"}, concurrency=4)
-    program.says("done 0 1")
+    program.says("done 0 ", 2)
+    broker.refuse(HEARTBEAT, KafkaError.REBALANCE_IN_PROGRESS)
+    program.says("join state steady -> init")
 
-    with member(broker) as other:
-        other.subscribe([TOPIC])
-        program.says("join state steady -> init")
-        program.stop()
+    program.stop()
 
-        assert committed(broker).offset == 2
+    assert committed(broker).offset == 2
 
 
 @pytest.mark.parametrize(
