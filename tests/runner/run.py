@@ -96,10 +96,13 @@ def run(shard: Shard, *, seeds: str = "", workers: int = 1, place: str = "0/1") 
         outcomes = [child for child in case if child.tag in {"failure", "error", "skipped"}]
         result.passed += not outcomes
         for outcome in outcomes[:1]:
-            reason = outcome.get("message", "").partition("\n")[0]
+            first, *others = outcome.get("message", "").splitlines() or [""]
+            # A failed command's line is followed by its output, which ends with the reason.
+            said = [line.strip() for line in others if not line.startswith(("assert ", " + "))]
+            reason = " ".join([first, *said[-3:]]) if ": $ " in first else first
             lines = result.skips if outcome.tag == "skipped" else result.failures
             lines.append(
-                f"{case.get('classname', '').rpartition('.')[2]}: {case.get('name')}: {reason}"[:240]
+                f"{case.get('classname', '').rpartition('.')[2]}: {case.get('name')}: {reason}"[:600]
             )
     if not result.failures and (tests.returncode or not (result.passed or result.skips)):
         result.failures.append(f"the run ended with code {tests.returncode} after {result.passed} tests")
