@@ -241,7 +241,7 @@ export class Lane implements Carrier {
     if (!error) {
       message.resolve(String(offset));
     } else if (OF_BATCH.has(error.code) && this.role?.kind !== "single") {
-      run.refused.getOrInsertComputed(`${message.record.topic} ${partition}`, () => []).push({ message, error });
+      entry(run.refused, `${message.record.topic} ${partition}`, () => []).push({ message, error });
       run.returned.push(message);
       this.#fail(run, error);
     } else if (error.code === PURGED || (error.code === TIMED_OUT && run.state === "failed")) {
@@ -324,7 +324,7 @@ export class Lane implements Carrier {
   #learnFrom(batch: Refused[]): void {
     for (const { message, error } of guilty(batch)) message.reject(refusedMessage(error, message.record, this.settings));
     const { topic } = batch[0]!.message.record;
-    const { accepted } = this.#screens.getOrInsertComputed(topic, () => new Screen());
+    const { accepted } = entry(this.#screens, topic, () => new Screen());
     if (batch[0]!.error.code !== MESSAGE_TOO_LARGE) {
       accepted.doubtRecords();
     } else if (batch.length === 1 || !batch.every(({ message }) => accepted.hasProvedSize(message))) {
@@ -363,6 +363,11 @@ export class Lane implements Carrier {
       messages.some((message) => message?.isAnswered === false),
     );
   }
+}
+
+function entry<Value>(map: Map<string, Value>, name: string, make: () => NoInfer<Value>): Value {
+  if (!map.has(name)) map.set(name, make());
+  return map.get(name)!;
 }
 
 function solid(content: Buffer | string): Buffer | string {

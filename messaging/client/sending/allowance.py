@@ -21,12 +21,17 @@ class Allowance:
     """The rounds of one producer that Kafka has throttled."""
 
     def __init__(self, throttle_seconds: float, now: float) -> None:
-        self._start_over(throttle_seconds, now)
+        self._throttle_seconds = throttle_seconds
+        self._throttled_at = now
+        self._calm_since: float | None = None
+        """None until the first round: only a write shows whether Kafka still throttles."""
+        self._bytes = FIRST_BYTES
 
     def note_throttle(self, seconds: float, now: float) -> None:
         """Notes one more throttle."""
         if seconds > BRIEF_SECONDS:
-            self._start_over(seconds, now)
+            self._throttle_seconds, self._throttled_at = seconds, now
+            self._calm_since, self._bytes = None, FIRST_BYTES
         elif self._calm_since is not None:
             self._calm_since = now
 
@@ -50,10 +55,3 @@ class Allowance:
         """Lets the next round be larger if this one was full."""
         if sent_bytes >= self._bytes:
             self._bytes = int(sent_bytes * _GROWTH)
-
-    def _start_over(self, throttle_seconds: float, now: float) -> None:
-        self._throttle_seconds = throttle_seconds
-        self._throttled_at = now
-        self._calm_since: float | None = None
-        """None until the first round: only a write shows whether Kafka still throttles."""
-        self._bytes = FIRST_BYTES
