@@ -71,7 +71,7 @@ def test_upgrading_a_stack_of_an_earlier_release_keeps_its_messages(release: str
         assert_restarted_once(today, {"kafka-dev": broker})
         today.pulumi("preview", "--expect-no-changes")
         assert "written before" in today.command("messaging", "topic", "consume", TOPIC).out
-        today.command("messaging", "health")
+        harness.wait_for(lambda: today.command("messaging", "health"), "a healthy platform", 120, pause=1)
         today.pulumi("destroy", "--yes")
         assert today.remains() == []
 
