@@ -82,6 +82,8 @@ class Cluster:
         self._to_spare = 0
         self._connections = {}
         self._producers = {}
+        self._checks_first_sequence = False
+        """Whether it refuses an unknown producer that does not begin at 0, as Kafka did before 2.5."""
         # The mock gives an error to whichever request of its kind comes next.
         self._turns = {key: asyncio.Lock() for key in (ApiKey.Produce, ApiKey.Metadata, ApiKey.OffsetFetch)}
 
@@ -205,6 +207,8 @@ class Cluster:
 
     async def _answer(self, broker, key, request, effect):
         code = getattr(KafkaError, effect) if effect.isupper() else 0
+        if effect == "UNKNOWN_PRODUCER_ID":  # only such a broker gives this answer
+            self._checks_first_sequence = True
         if effect == Mishap.THROTTLE:
             self._mock.throttle(key, self._late_seconds)
         if key == ApiKey.Produce and (not code or effect in AFTER_WRITING):
@@ -234,7 +238,9 @@ class Cluster:
         if state and epoch == state.epoch and (first_answer := dict(state.answers).get(sequence)):
             await self._forward(broker, request, KafkaError.DUPLICATE_SEQUENCE_NUMBER)  # uses up a throttle
             return request[4:8] + first_answer[4:]
-        # Kafka takes any sequence number from a producer that the partition does not know.
+        if not state and sequence > 0 and self._checks_first_sequence:
+            return await self._forward(broker, request, KafkaError.UNKNOWN_PRODUCER_ID)
+        # Today's Kafka takes any sequence number from a producer that the partition does not know.
         if state and sequence != (state.next_sequence if epoch == state.epoch else 0):
             return await self._forward(broker, request, KafkaError.OUT_OF_ORDER_SEQUENCE_NUMBER)
         answer = await _exchange(broker, request)
