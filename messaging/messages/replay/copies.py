@@ -53,16 +53,16 @@ class Copies:
         """Return the fate of a copy; None for a dead letter that has to be replayed itself."""
         group = self._group_in_stream(letter)
         name = _name(letter, group)
-        if name in self._replayed:
+        if name in self._replayed or _name(letter, _ANY_GROUP) in self._replayed:
             return Fate.COPY
         first = self._firsts.get(name) if self._may_be_copy(letter) else None
         if first is None or first.attempts >= _attempts(letter):
             return None
         return Fate.COPY_OF_UNCHOSEN if first.is_left else Fate.COPY
 
-    def note_replayed(self, letter: Record) -> None:
-        """Make later dead letters of the same original and group count as copies."""
-        self._replayed.add(_name(letter, self._group_in_stream(letter)))
+    def note_replayed(self, letter: Record, *, is_for_all: bool = False) -> None:
+        """Make later dead letters of the same original count as copies: of its group, or of any."""
+        self._replayed.add(_name(letter, _ANY_GROUP if is_for_all else self._group_in_stream(letter)))
 
     def _group_in_stream(self, letter: Record) -> str | None:
         """The group that may have failed on the original; any group if the writer has read a queue."""

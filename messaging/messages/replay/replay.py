@@ -207,7 +207,7 @@ class Replay:
             return Decision(record, fate)
         decision = self._decide_on_content(record, payloads, compacted)
         if decision.fate is Fate.REPLAYED:
-            copies.note_replayed(record)
+            copies.note_replayed(record, is_for_all=not messages.group_of(record, self._targets))
         return decision
 
     def _decide_on_content(

@@ -74,3 +74,11 @@ def test_a_duplicate_is_replayed_if_the_other_one_was_dismissed():
 
 def test_the_other_queues_are_not_read_for_dead_letters_of_the_streams_consumers():
     Copies(READERS, pytest.fail).prepare([letter("billing", 5), record(3)])
+
+
+def test_an_original_that_was_written_for_all_groups_is_not_written_again():
+    copies = Copies(READERS, list)
+
+    copies.note_replayed(letter("billing", 1), is_for_all=True)
+
+    assert (copies.fate(letter("alerting", 1)), copies.fate(letter("alerting", 1, at=8))) == (COPY, None)
