@@ -1,5 +1,6 @@
 /** Waits for the work that a handler or callback returns, or refuses what would never run. */
 
+import { IncomingMessage } from "node:http";
 import { types } from "node:util";
 
 import { Fatal, SettingsError } from "./errors";
@@ -35,7 +36,7 @@ export function finished(name: string, result: unknown, seen?: Set<unknown>): Pr
     return Promise.resolve<unknown>(result).then((value) => finished(name, value, seen));
   }
   if (Array.isArray(result) || types.isSet(result) || types.isMap(result)) return allFinished(name, result as Iterable<unknown>, seen ?? new Set());
-  if (isFailedResponse(result)) return Promise.reject(errorOf(name, result));
+  if (isFailedResponse(result) || isFailedIncoming(result)) return Promise.reject(errorOf(name, result));
   if ("subscribe" in result && "pipe" in result) return Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_SUBSCRIBED}`)));
   const isLazy = types.isGeneratorObject(result) || (Symbol.toStringTag in result && result[Symbol.toStringTag] === "Iterator Helper");
   return isLazy ? Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_ITERATED}`))) : undefined;
@@ -53,10 +54,17 @@ function isFailedResponse(result: object): result is HttpResponse {
   return isOfFetch || ["statusText", "headers", "config", "request"].every((name) => name in result);
 }
 
-function errorOf(name: string, response: HttpResponse): Error {
+/** Of `node:http`. */
+function isFailedIncoming(result: object): result is IncomingMessage {
+  return result instanceof IncomingMessage && (result.statusCode ?? 0) >= 400;
+}
+
+function errorOf(name: string, response: HttpResponse | IncomingMessage): Error {
   // A body that nobody reads keeps its connection.
-  if (response.body instanceof ReadableStream) response.body.cancel().catch(() => undefined);
-  return new Error(`the ${name} returned a response with the status ${response.status}`, { cause: response });
+  if (response instanceof IncomingMessage) response.resume();
+  else if (response.body instanceof ReadableStream) response.body.cancel().catch(() => undefined);
+  const status = response instanceof IncomingMessage ? response.statusCode : response.status;
+  return new Error(`the ${name} returned a response with the status ${status}`, { cause: response });
 }
 
 function allFinished(name: string, results: Iterable<unknown>, seen: Set<unknown>): Promise<void> | undefined {

@@ -1,13 +1,13 @@
 /** What a consumer tells of a handler's failure, also of one that a returned HTTP response has. */
 const assert = require("node:assert/strict");
 const { once } = require("node:events");
-const { createServer } = require("node:http");
+const { createServer, request } = require("node:http");
 const { after, before, test } = require("node:test");
 
 const { axios } = require("../../../tests/node/libraries");
 const { deliver, deliverBatches, message } = require("../dist/testing");
 
-const server = createServer((request, response) => response.writeHead(Number(request.url.slice(1))).end());
+const server = createServer(({ url }, response) => response.writeHead(Number(url.slice(1))).end());
 const url = (status) => `http://127.0.0.1:${server.address().port}/${status}`;
 
 before(() => once(server.listen(0, "127.0.0.1"), "listening"));
@@ -23,7 +23,12 @@ test("each event has the error, but does not print it", async () => {
   assert.doesNotMatch(JSON.stringify(events), /hidden/);
 });
 
-for (const [library, get] of Object.entries({ fetch, axios: (address) => axios.get(address, { validateStatus: null, proxy: false }) })) {
+const LIBRARIES = {
+  fetch,
+  axios: (address) => axios.get(address, { validateStatus: null, proxy: false }),
+  "node:http": (address) => new Promise((resolve) => request(address, resolve).end()),
+};
+for (const [library, get] of Object.entries(LIBRARIES)) {
   const ways = {
     alone: (...rest) => deliver(({ value }) => get(url(value)), ...rest),
     "in a batch": (...rest) => deliverBatches((messages) => Promise.all(messages.map(({ value }) => get(url(value)))), ...rest),
@@ -34,7 +39,7 @@ for (const [library, get] of Object.entries({ fetch, axios: (address) => axios.g
       const outage = await run([message(503)], { breaker: 1 });
 
       assert.deepEqual(outcome.processed.map(({ value }) => value), [200, 204]);
-      assert.deepEqual(outcome.deadLetters.map(({ error }) => error.cause.status), [500]);
+      assert.deepEqual(outcome.deadLetters.map(({ error }) => error.cause.status ?? error.cause.statusCode), [500]);
       assert.equal(outage.waiting.length, 1);
     });
   }
