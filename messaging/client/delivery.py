@@ -36,6 +36,8 @@ class Delivery(Future[int]):
         self.is_answered = False
         """Like `done()`, which takes a lock: a signal handler that waits meanwhile would block the answer."""
         self.is_written = False
+        self.error_code = 0
+        """librdkafka's, if Kafka has refused the message."""
         self.after_answer: Callable[[Delivery], None] | None = None
         """The producer's own callback, for the same reason."""
         self.counted_in: Counter[str] | None = None

@@ -12,7 +12,7 @@ import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
 import type { Log, Producer, Report } from "./librdkafka";
 import type { Carrier, Pending } from "./pending";
-import { interruption, MESSAGE_TOO_LARGE, OF_BATCH, refusedMessage } from "./refusals";
+import { interruption, MESSAGE_TOO_LARGE, OF_BATCH, refusedMessage, timedOut } from "./refusals";
 import { guilty, type Refused, smallerBatchSize } from "./refusedBatches";
 import { MOST_PARKED, Screen } from "./screen";
 import { isIdempotent } from "./settings";
@@ -31,6 +31,8 @@ const MOST_HANDED_BYTES = 16 * 1024 * 1024;
 const LOOK_MS = 100;
 /** How often librdkafka says which requests are under way. */
 const STATISTICS_MS = 500;
+/** How long Kafka may take to read a request once a throttle has ended. */
+const READING_MS = 1000;
 /** librdkafka's default. */
 const BATCH_SIZE = 1_000_000;
 /** What Node.js lists although it keeps no process alive. */
@@ -58,6 +60,8 @@ class Run {
   outage: Error | undefined;
   /** Whether the last statistics said that it has ended. */
   hasEnded = false;
+  /** Until then, Kafka may store a request that has timed out on a throttled connection. */
+  mutedUntil = 0;
   /** It gets no more while it has more than this. */
   most = Infinity;
   look: NodeJS.Timeout | undefined;
@@ -134,7 +138,7 @@ export class Lane implements Carrier {
     const reports = { dr_cb: true, "statistics.interval.ms": STATISTICS_MS };
     const run = new Run(librdkafka.createClient("Producer", { ...this.settings, ...gapless, ...alone, ...reports }));
     run.producer.on("delivery-report", (error, report) => this.#onReport(run, error, report));
-    run.producer.on("event.throttle", ({ throttleTime }) => this.#onThrottle(throttleTime));
+    run.producer.on("event.throttle", ({ throttleTime }) => this.#onThrottle(run, throttleTime));
     run.producer.on("event.stats", ({ message }) => {
       if (run === this.#run && this.#brokers.showsLoss(message)) this.#reconnect(run);
       else this.#abandon(run, message);
@@ -224,7 +228,7 @@ export class Lane implements Carrier {
       const { code } = error as KafkaError;
       if (code === QUEUE_FULL) run.most = run.underWay.size / 2;
       else if (code === FATAL) this.#fail(run, error);
-      else message.reject(refusedMessage(error as KafkaError, message.record, this.settings));
+      else this.#refuse(message, error as KafkaError);
       return code !== QUEUE_FULL && code !== FATAL;
     }
     return true;
@@ -238,7 +242,10 @@ export class Lane implements Carrier {
     run.hasWorked ||= !error || error.code > 0;
     // librdkafka stops at each refusal by Kafka.
     if (error && error.code > 0) run.mayResend = true;
-    if (!error) {
+    if (!error && offset < 0 && isIdempotent(this.settings)) {
+      // librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
+      message.reject(timedOut(message.record.topic, this.settings));
+    } else if (!error) {
       message.resolve(String(offset));
     } else if (OF_BATCH.has(error.code) && this.role?.kind !== "single") {
       entry(run.refused, `${message.record.topic} ${partition}`, () => []).push({ message, error });
@@ -249,14 +256,20 @@ export class Lane implements Carrier {
       run.returned.push(message);
       this.#fail(run, error);
     } else {
-      message.reject(refusedMessage(error, message.record, this.settings));
+      this.#refuse(message, error);
     }
     this.#goOnSoon();
     this.role?.afterReport?.();
   }
 
-  #onThrottle(throttleMs: number): void {
+  #refuse(message: Pending, error: KafkaError): void {
+    message.errorCode = error.code;
+    message.reject(refusedMessage(error, message.record, this.settings));
+  }
+
+  #onThrottle(run: Run, throttleMs: number): void {
     if (!throttleMs) return;
+    run.mutedUntil = Math.max(run.mutedUntil, performance.now() + throttleMs + READING_MS);
     if (this.#allowance) return this.#allowance.noteThrottle(throttleMs, performance.now());
     this.log(4, "Kafka throttles this producer: it is over its quota, or a disk is nearly full");
     this.#allowance = new Allowance(throttleMs, performance.now());
@@ -303,7 +316,8 @@ export class Lane implements Carrier {
   }
 
   #goOn(): void {
-    const hasEnded = this.#run.state === "failed" && !this.#run.underWay.size;
+    const { state, underWay, mutedUntil } = this.#run;
+    const hasEnded = state === "failed" && !underWay.size && performance.now() > mutedUntil;
     if (hasEnded && !this.#screens.values().some(({ isAsking }) => isAsking)) this.#takeOver(this.#run);
     this.#fill();
   }
@@ -322,9 +336,12 @@ export class Lane implements Carrier {
 
   /** Rejects what is surely invalid in a refused batch, and keeps the next batch from the same fate. */
   #learnFrom(batch: Refused[]): void {
-    for (const { message, error } of guilty(batch)) message.reject(refusedMessage(error, message.record, this.settings));
     const { topic } = batch[0]!.message.record;
     const { accepted } = entry(this.#screens, topic, () => new Screen());
+    for (const { message, error } of guilty(batch)) {
+      this.#refuse(message, error);
+      accepted.noteAnswer(message);
+    }
     if (batch[0]!.error.code !== MESSAGE_TOO_LARGE) {
       accepted.doubtRecords();
     } else if (batch.length === 1 || !batch.every(({ message }) => accepted.hasProvedSize(message))) {

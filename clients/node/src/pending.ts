@@ -25,6 +25,8 @@ export class Pending {
   sortedAt = 0;
   isAnswered = false;
   isWritten = false;
+  /** librdkafka's, if Kafka has refused the message. */
+  errorCode = 0;
   /** The pacer's callback, which costs less than another promise. It must not send. */
   afterAnswer: ((message: Pending) => void) | undefined;
 

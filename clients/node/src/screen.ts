@@ -6,23 +6,38 @@
  */
 
 import type { Pending } from "./pending";
+import { INVALID_TIMESTAMP } from "./refusals";
 
 export const MOST_PARKED = 1000;
 export const MOST_ALONE = 64;
-/** Times near an accepted one pass, or each message of a slow clock would be the oldest so far. */
-const MARGIN_MS = 1000;
-const MARGIN = 0.01;
+const LEAST_MARGIN_MS = 1000;
 /** Beyond it, lines without an unanswered message are forgotten. */
 const FEW_LINES = 1000;
 
 type Line = Pending["line"];
 
+/** What is known of a topic's limit for the distance of a timestamp from the present, in one direction. */
+class TimeLimit {
+  coveredMs = Infinity;
+  #refusedMs = Infinity;
+
+  /** Covers twice as much, but only half the way to a refused time, so that few messages go alone. */
+  accept(distanceMs: number): void {
+    if (distanceMs >= this.#refusedMs) this.#refusedMs = Infinity; // the limit was raised
+    const marginMs = Math.max(LEAST_MARGIN_MS, Math.min(distanceMs, (this.#refusedMs - distanceMs) / 2));
+    this.coveredMs = Math.max(this.coveredMs, Math.max(distanceMs, 0) + marginMs);
+  }
+
+  refuse(distanceMs: number): void {
+    if (distanceMs > 0) this.#refusedMs = Math.min(this.#refusedMs, distanceMs);
+  }
+}
+
 /** The sizes, times and keys that Kafka is known to take in a topic. At first, nothing is in doubt. */
 export class Accepted {
   #largest = Infinity;
-  /** Both are relative to the moment of `send`. */
-  #earliestMs = -Infinity;
-  #latestMs = Infinity;
+  readonly #past = new TimeLimit();
+  readonly #future = new TimeLimit();
   #takesKeyless = true;
 
   /** Forgets which sizes pass. */
@@ -32,7 +47,8 @@ export class Accepted {
 
   /** Forgets which times pass, and whether a message needs a key. */
   doubtRecords(): void {
-    [this.#earliestMs, this.#latestMs, this.#takesKeyless] = [Infinity, -Infinity, false];
+    this.#past.coveredMs = this.#future.coveredMs = -Infinity;
+    this.#takesKeyless = false;
   }
 
   /** Whether Kafka has taken a message of that size alone. */
@@ -43,18 +59,22 @@ export class Accepted {
   /** Whether the message is like accepted ones. */
   covers(message: Pending): boolean {
     const ahead = aheadMs(message);
-    const isInTime = this.#earliestMs <= ahead && ahead <= this.#latestMs;
+    const isInTime = -this.#past.coveredMs <= ahead && ahead <= this.#future.coveredMs;
     return isInTime && (this.#takesKeyless || message.record.key !== null) && message.size <= this.#largest;
   }
 
-  /** Notes a message that Kafka has taken. Each time between its own and the present passes, too. */
-  add(message: Pending): void {
+  /** Learns from Kafka's answer to one message. */
+  noteAnswer(message: Pending): void {
     const ahead = aheadMs(message);
-    const margin = MARGIN_MS + Math.abs(ahead) * MARGIN;
-    this.#earliestMs = Math.min(this.#earliestMs, ahead - margin, 0);
-    this.#latestMs = Math.max(this.#latestMs, ahead + margin, 0);
-    this.#takesKeyless ||= message.record.key === null;
-    this.#largest = Math.max(this.#largest, message.size);
+    if (message.isWritten) {
+      this.#past.accept(-ahead);
+      this.#future.accept(ahead);
+      this.#takesKeyless ||= message.record.key === null;
+      this.#largest = Math.max(this.#largest, message.size);
+    } else if (message.errorCode === INVALID_TIMESTAMP) {
+      this.#past.refuse(-ahead);
+      this.#future.refuse(ahead);
+    }
   }
 }
 
@@ -125,7 +145,7 @@ export class Screen {
     for (const message of this.#alone) {
       if (!message.isAnswered) continue;
       this.#alone.delete(message);
-      if (message.isWritten) this.accepted.add(message);
+      this.accepted.noteAnswer(message);
       this.#mostAlone = message.isWritten ? 1 : Math.min(this.#mostAlone + 1, MOST_ALONE);
       this.#release(message);
     }

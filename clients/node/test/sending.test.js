@@ -79,7 +79,7 @@ test("a doubtful message goes alone, between those of its key, and holds up no o
   assert.deepEqual(sendDue(), [[old, true]]);
   old.resolve("2");
   assert.deepEqual(sendDue(), [[after, false]]);
-  const others = [{ ahead: -HOUR / 2 }, { ahead: -2 * HOUR }, { ahead: HOUR }, { key: null }];
+  const others = [{ ahead: -HOUR / 2 }, { ahead: -3 * HOUR }, { ahead: HOUR }, { key: null }];
   assert.deepEqual(others.map((one) => screen.letsPass(message(one))), [true, false, false, false]);
 });
 

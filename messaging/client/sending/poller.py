@@ -29,10 +29,10 @@ from messaging.client.login import LoginWatcher
 from messaging.client.refusals import RefusedClient
 from messaging.client.repeats import Repeats
 from messaging.client.sending import refused_batches
-from messaging.client.sending.allowance import PAUSE_SECONDS, Allowance
 from messaging.client.sending.message import Outgoing
 from messaging.client.sending.refused_batches import Report
 from messaging.client.sending.screen import MOST_PARKED, Screen
+from messaging.client.sending.throttles import ThrottleWatcher
 
 log = logging.getLogger("messaging.client")
 
@@ -77,6 +77,7 @@ class Poller(ReportingThread):
         self._kafka = {_GAPLESS: settings.is_idempotent(kafka), **kafka}
         self._login = LoginWatcher(self._kafka)
         self._brokers = BrokerWatcher(self._kafka)
+        self._throttles = ThrottleWatcher(self._kafka)
         self._producer = self._create_producer()
         self._began = time.monotonic()
         self._most_messages, self._most_bytes = settings.queue_limits(kafka)
@@ -92,9 +93,10 @@ class Poller(ReportingThread):
         """Of `_waiting`. Senders count the first, and this thread the second."""
         self._returned: list[Report] | None = None
         """What the producer has given back; None unless it is being replaced."""
+        self._unsent_count: int | None = None
+        """How many of them it had not sent. Any more were in a request that got no answer."""
         self._failure: Any = None
         """The error that replaces the producer, if its messages may not be sent again."""
-        self._allowance: Allowance | None = None
         self._screens: dict[str, Screen] = {}
         self._single: Poller | None = None
         """Sends each message in its own batch."""
@@ -115,7 +117,7 @@ class Poller(ReportingThread):
         self._offering.append(None)
         try:
             self._unanswered[delivery] = None
-            if self._waiting or self._allowance or self._returned is not None:
+            if self._waiting or self._throttles.allowance or self._returned is not None:
                 is_taken = self._keep(Outgoing(delivery, value, key, headers))
             elif screen := self._screens.get(delivery.topic):
                 message = Outgoing(delivery, value, key, headers)
@@ -132,7 +134,7 @@ class Poller(ReportingThread):
     @property
     def is_throttled(self) -> bool:
         """Whether Kafka has lately throttled it."""
-        return self._allowance is not None
+        return self._throttles.allowance is not None
 
     def in_flight(self) -> tuple[Delivery, ...]:
         """The deliveries without a report."""
@@ -177,8 +179,7 @@ class Poller(ReportingThread):
         self._producer = None
 
     def _create_producer(self) -> Any:
-        own = {"throttle_cb": self._on_throttle}
-        kafka = self._login.settings() | self._brokers.settings() | own
+        kafka = self._login.settings() | self._brokers.settings() | self._throttles.settings()
         return settings.create_client(confluent_kafka.Producer, kafka)
 
     def _keep(self, message: Outgoing) -> bool:
@@ -223,17 +224,16 @@ class Poller(ReportingThread):
 
     def _hand_over(self) -> None:
         now = time.monotonic()
-        if self._allowance and self._allowance.is_over(now):
-            self._allowance = None
+        if self._throttles.allowance and self._throttles.allowance.is_over(now):
+            self._throttles.allowance = None
         for screen in self._screens.values():
             for message, is_alone in screen.due():
                 if not (self._send_alone(message) if is_alone else self._produce(*message)):
                     break
-        if not self._allowance:
+        if not (allowance := self._throttles.allowance):
             self._send_waiting(self._most_bytes)
         elif self._waiting and not len(self._producer):
-            allowed = self._allowance.begin_round(self._waiting[0].size, now)
-            self._allowance.note_round(self._send_waiting(allowed))
+            allowance.note_round(self._send_waiting(allowance.begin_round(self._waiting[0].size, now)))
 
     def _send_waiting(self, most_bytes: int) -> int:
         """Hands waiting messages to librdkafka or to their topic's screen; returns their bytes."""
@@ -266,7 +266,7 @@ class Poller(ReportingThread):
 
     def _take_reports(self) -> None:
         is_parking = any(screen.parked for screen in self._screens.values())
-        is_holding = self._waiting or is_parking or self._allowance or self._returned is not None
+        is_holding = self._waiting or is_parking or self.is_throttled or self._returned is not None
         try:
             if self._closing.is_set() and not is_holding and len(self._producer):
                 self._producer.flush(POLL_SECONDS)  # sends lingering messages at once
@@ -279,6 +279,8 @@ class Poller(ReportingThread):
             if error.args[0].code() != _REFUSED_BATCH:
                 self._failure = error.args[0]
                 log.error("librdkafka gave up, and another producer takes over: %s", self._failure.str())  # noqa: TRY400
+        if self._throttles.needs_successor:
+            self._give_up_producer()
         if self._brokers.take_loss():
             log.warning("librdkafka has forgotten all brokers, and another producer takes over")
             self._give_up_producer()
@@ -286,19 +288,6 @@ class Poller(ReportingThread):
         if refusal and self._unanswered:
             self._failure = refusal
             self._give_up_producer()
-
-    def _on_throttle(self, event: Any) -> None:
-        seconds = event.throttle_time
-        if seconds and self._allowance is None:
-            log.warning("Kafka throttles this producer: it is over its quota, or a disk is nearly full")
-            self._allowance = Allowance(seconds, time.monotonic())
-            self._give_up_producer()  # it would send all that it has in full batches
-        elif seconds and self._allowance:
-            self._allowance.note_throttle(seconds, time.monotonic())
-        if seconds > 2 * PAUSE_SECONDS:
-            self._give_up_producer()  # it would wait that long even if the quota is removed
-        if callback := self._kafka.get("throttle_cb"):
-            callback(event)
 
     def _give_up_producer(self) -> list[Report]:
         if self._returned is None:
@@ -309,8 +298,13 @@ class Poller(ReportingThread):
         """Does so once the producer has reported on all of its messages."""
         if self._offering:  # a sender may not know yet
             return
-        self._producer.purge(in_flight=False, blocking=False)
-        if len(self._producer) or (self._single and self._single.in_flight()):
+        is_first_purge = self._unsent_count is None
+        self._producer.purge(in_flight=False, blocking=is_first_purge and self._throttles.is_muted)
+        if is_first_purge:
+            self._take_reports()
+            self._unsent_count = len(returned)
+        may_land_later = self._throttles.is_muted and len(returned) != self._unsent_count
+        if len(self._producer) or may_land_later or (self._single and self._single.in_flight()):
             return
         if self._failure:
             for report in returned:
@@ -327,14 +321,15 @@ class Poller(ReportingThread):
         returned.clear()
         self._producer = self._create_producer()
         self._began = time.monotonic()
-        self._returned = None
+        self._returned = self._unsent_count = None
 
     def _learn_from(self, batch: Sequence[Report]) -> None:
         """Refuses what is surely invalid in a refused batch, and keeps the next batch from the same fate."""
-        for report in refused_batches.guilty(batch):
-            self._refuse(report.message, report.error)
         topic = batch[0].message.delivery.topic
         accepted = self._screens.setdefault(topic, Screen()).accepted
+        for report in refused_batches.guilty(batch):
+            self._refuse(report.message, report.error)
+            accepted.note_answer(report.message)
         if batch[0].error.code() != KafkaError.MSG_SIZE_TOO_LARGE:
             accepted.doubt_records()
         elif len(batch) == 1 or not all(accepted.has_proved_size(report.message) for report in batch):
@@ -363,10 +358,15 @@ class Poller(ReportingThread):
             else:
                 self._refuse(message, error)
             return
+        offset = record.offset()
+        if offset is None and settings.is_idempotent(self._kafka):
+            # librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
+            self._refuse(Outgoing(delivery, None, None, None), KafkaError(_TIMED_OUT))
+            return
         try:
             with self._reporting:
                 if not delivery.is_answered:
-                    delivery.set_result(record.offset())
+                    delivery.set_result(offset)
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
         finally:
@@ -384,6 +384,7 @@ class Poller(ReportingThread):
         if isinstance(error, RefusedClient):
             reason: Exception = RefusedClient(error.args[0], str(error))
         else:
+            delivery.error_code = error.code()
             reason = refusals.of_message(error, delivery, message.value, message.key, self._kafka)
         # A sender must not wait for the lock: its holder may be a callback that waits to send.
         is_sender = not isinstance(threading.current_thread(), ReportingThread)

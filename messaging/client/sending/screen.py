@@ -9,14 +9,33 @@ from collections import Counter, deque
 from collections.abc import Iterator
 from weakref import WeakValueDictionary
 
+from confluent_kafka import KafkaError
+
 from messaging.client.delivery import Delivery
 from messaging.client.sending.message import Outgoing
 
 MOST_PARKED = 1000
 MOST_ALONE = 64
-_MARGIN_MS = 1000
-_MARGIN = 0.01
-"""Times near an accepted one pass, or each message of a slow clock would be the oldest so far."""
+_LEAST_MARGIN_MS = 1000
+
+
+class _TimeLimit:
+    """What is known of a topic's limit for the distance of a timestamp from the present, in one direction."""
+
+    def __init__(self) -> None:
+        self.covered_ms = math.inf
+        self._refused_ms = math.inf
+
+    def accept(self, distance_ms: float) -> None:
+        """Covers twice as much, but only half the way to a refused time, so that few messages go alone."""
+        if distance_ms >= self._refused_ms:  # the limit was raised
+            self._refused_ms = math.inf
+        margin_ms = max(_LEAST_MARGIN_MS, min(distance_ms, (self._refused_ms - distance_ms) / 2))
+        self.covered_ms = max(self.covered_ms, max(distance_ms, 0) + margin_ms)
+
+    def refuse(self, distance_ms: float) -> None:
+        if distance_ms > 0:
+            self._refused_ms = min(self._refused_ms, distance_ms)
 
 
 class Accepted:
@@ -24,9 +43,8 @@ class Accepted:
 
     def __init__(self) -> None:
         self._largest = math.inf
-        self._earliest_ms = -math.inf
-        self._latest_ms = math.inf
-        """Both are relative to the moment of `send`."""
+        self._past = _TimeLimit()
+        self._future = _TimeLimit()
         self._takes_keyless = True
 
     def doubt_sizes(self) -> None:
@@ -35,7 +53,8 @@ class Accepted:
 
     def doubt_records(self) -> None:
         """Forgets which times pass, and whether a message needs a key."""
-        self._earliest_ms, self._latest_ms, self._takes_keyless = math.inf, -math.inf, False
+        self._past.covered_ms = self._future.covered_ms = -math.inf
+        self._takes_keyless = False
 
     def has_proved_size(self, message: Outgoing) -> bool:
         """Whether Kafka has taken a message of that size alone."""
@@ -44,19 +63,22 @@ class Accepted:
     def covers(self, message: Outgoing) -> bool:
         """Whether the message is like accepted ones."""
         return (
-            self._earliest_ms <= _ahead_ms(message.delivery) <= self._latest_ms
+            -self._past.covered_ms <= _ahead_ms(message.delivery) <= self._future.covered_ms
             and (self._takes_keyless or message.key is not None)
             and message.size <= self._largest
         )
 
-    def add(self, message: Outgoing) -> None:
-        """Notes a message that Kafka has taken. Each time between its own and the present passes, too."""
+    def note_answer(self, message: Outgoing) -> None:
+        """Learns from Kafka's answer to one message."""
         ahead_ms = _ahead_ms(message.delivery)
-        margin_ms = _MARGIN_MS + abs(ahead_ms) * _MARGIN
-        self._earliest_ms = min(self._earliest_ms, ahead_ms - margin_ms, 0)
-        self._latest_ms = max(self._latest_ms, ahead_ms + margin_ms, 0)
-        self._takes_keyless |= message.key is None
-        self._largest = max(self._largest, message.size)
+        if message.delivery.is_written:
+            self._past.accept(-ahead_ms)
+            self._future.accept(ahead_ms)
+            self._takes_keyless |= message.key is None
+            self._largest = max(self._largest, message.size)
+        elif message.delivery.error_code == KafkaError.INVALID_TIMESTAMP:
+            self._past.refuse(-ahead_ms)
+            self._future.refuse(ahead_ms)
 
 
 class Screen:
@@ -119,8 +141,7 @@ class Screen:
     def _note_answers(self) -> None:
         for delivery in [delivery for delivery in self.alone if delivery.is_answered]:
             message = self.alone.pop(delivery)
-            if delivery.is_written:
-                self.accepted.add(message)
+            self.accepted.note_answer(message)
             self._most_alone = 1 if delivery.is_written else min(self._most_alone + 1, MOST_ALONE)
             self._release(message)
 

@@ -29,6 +29,12 @@ class Brokers:
         """The address that has answered last, so that a silent broker delays only one request."""
         self._pool = ThreadPoolExecutor(64)
 
+    def close(self) -> None:
+        """Ends its threads and connections."""
+        self._pool.shutdown()
+        while self._connections:
+            self._connections.popitem()[1].close()
+
     def disks(self) -> dict[int, Disk | None]:
         """Returns the disk of each broker that is in the cluster; None if it has not said yet.
 

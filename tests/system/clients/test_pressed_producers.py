@@ -55,6 +55,9 @@ class Gateway:
         self._brokers = Brokers([Address(host="127.0.0.1", port=port)])
         self._brokers.disks()
 
+    def close(self):
+        self._brokers.close()
+
     @contextmanager
     def running(self, settings, kafka, **job):
         admin = AdminClient(self._kafka)
@@ -100,7 +103,8 @@ class Gateway:
 @pytest.fixture(params=GATEWAYS)
 def gateway(request, platform):
     build_node_client()
-    return Gateway(platform.port(9092), request.param)
+    with closing(Gateway(platform.port(9092), request.param)) as made:
+        yield made
 
 
 def test_a_held_producer_writes_about_its_quota_and_goes_on_within_seconds(gateway):

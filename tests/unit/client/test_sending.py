@@ -11,15 +11,16 @@ from messaging.client import Producer, Unavailable
 from messaging.client import producer as producer_module
 from messaging.client.delivery import Delivery, Unseen
 from messaging.client.placement import Placement
-from messaging.client.sending import allowance, poller, refused_batches
+from messaging.client.sending import allowance, refused_batches
 from messaging.client.sending.allowance import CALM_SECONDS, FIRST_BYTES, PAUSE_SECONDS, Allowance
 from messaging.client.sending.message import Outgoing
 from messaging.client.sending.refused_batches import Report
-from messaging.client.sending.screen import Screen
+from messaging.client.sending.screen import Accepted, Screen
 from tests.fakes.client_brokers import Broker
 from tests.support import harness
 
 HOUR = 3_600_000
+PRODUCE = 0
 BLAMELESS = KafkaError._INVALID_DIFFERENT_RECORD
 
 
@@ -53,8 +54,7 @@ def test_rounds_end_only_after_writes_without_a_throttle():
 
 
 def test_a_producer_does_not_wait_out_a_throttle_of_minutes(monkeypatch):
-    for module in (allowance, poller):
-        monkeypatch.setattr(module, "PAUSE_SECONDS", 0.1)
+    monkeypatch.setattr(allowance, "PAUSE_SECONDS", 0.1)
     broker = Broker()
     broker.create("held")
     throttles = []
@@ -86,6 +86,42 @@ def test_a_message_of_a_refused_batch_is_refused_at_once_only_if_the_reason_is_k
     assert refused_batches.guilty(batch) == [batch[number] for number in expected]
 
 
+def test_few_messages_of_a_history_go_alone_and_a_refused_time_stays_in_doubt():
+    accepted = Accepted()
+    accepted.doubt_records()
+    too_old = message(ahead=-25 * HOUR)
+    too_old.delivery.error_code = KafkaError.INVALID_TIMESTAMP
+    accepted.note_answer(too_old)
+    alone = 0
+
+    for each in (message(ahead=-age) for age in range(0, 24 * HOUR, 30_000)):
+        if not accepted.covers(each):
+            alone += 1
+            each.delivery.set_result(0)
+            accepted.note_answer(each)
+
+    assert alone < 25
+    assert not accepted.covers(too_old)
+
+
+def test_no_message_overtakes_a_request_that_has_timed_out_on_a_throttled_connection(monkeypatch):
+    monkeypatch.setattr(allowance, "PAUSE_SECONDS", 0.1)
+    broker = Broker()
+    broker.create("held")
+    kafka = broker.kafka | {"delivery.timeout.ms": 1500, "batch.num.messages": 1}
+    with Producer(kafka) as producer:
+        harness.wait_for(lambda: not producer.send_bytes("held", b"").exception(), "a connection")
+        broker.delay(100)
+        broker.throttle(5000)
+        began = time.monotonic()
+        for each in [producer.send_bytes("held", b"") for _ in range(2)]:
+            each.exception()
+
+        harness.wait_for(lambda: not producer.send_bytes("held", b"").exception(), "a write", pause=0)
+
+        assert time.monotonic() - began > 5
+
+
 @pytest.mark.parametrize("seed", range(10))
 def test_no_bad_message_joins_a_batch_and_each_key_keeps_its_order(seed):
     """Batches and lone messages are answered independently of each other, each in their order."""
@@ -103,7 +139,7 @@ def test_no_bad_message_joins_a_batch_and_each_key_keeps_its_order(seed):
     while len(sent) < 1000 or screen.parked or any(under_way.values()):
         if len(sent) < 1000:
             usual = {"key": b"%d" % draw.randrange(9), "ahead": -draw.randrange(9 * HOUR)}
-            fault = draw.choice([{"key": None}, {"ahead": 2 * HOUR}, {"size": 1000}, *[{}] * 57])
+            fault = draw.choice([{"key": None}, {"ahead": 2 * HOUR}, {"size": 1000, "ahead": 0}, *[{}] * 57])
             sent.append(message(**usual | {"size": draw.randrange(500)} | fault))
             if screen.lets_pass(sent[-1]):
                 under_way[False].append(sent[-1])
@@ -117,6 +153,7 @@ def test_no_bad_message_joins_a_batch_and_each_key_keeps_its_order(seed):
         for each in [under_way[is_alone].pop(0) for _ in under_way[is_alone][:3]]:
             assert is_alone or not is_bad(each)
             if is_bad(each):
+                each.delivery.error_code = KafkaError.INVALID_TIMESTAMP if each.key else 0
                 each.delivery.refuse(ValueError())
             else:
                 written.append(each)
@@ -125,6 +162,14 @@ def test_no_bad_message_joins_a_batch_and_each_key_keeps_its_order(seed):
     valid = [each for each in sent if not is_bad(each)]
     assert sorted(written, key=lambda each: each.key) == sorted(valid, key=lambda each: each.key)
     assert alone < len(sent) - len(valid) + 40
+
+
+def test_a_report_without_an_offset_is_no_acknowledgement(broker, topic):
+    """The mock's answer makes librdkafka report as it does for a first batch that a second has overtaken."""
+    broker.refuse(PRODUCE, KafkaError.DUPLICATE_SEQUENCE_NUMBER)
+
+    with Producer(broker.kafka) as producer:
+        assert isinstance(producer.send_bytes(topic, b"").exception(30), Unavailable)
 
 
 def test_a_timeout_counts_from_send_also_for_a_message_that_waits_for_room(broker, topic):
