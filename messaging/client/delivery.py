@@ -34,7 +34,9 @@ class Delivery(Future[int]):
         self.sending_thread: int | None = None
         """The thread whose `send` has not returned yet. A signal handler in it cannot wait for it."""
         self.is_answered = False
-        """Like `done()`, which takes a lock: a signal handler that waits meanwhile would block the answer."""
+        """Whether librdkafka is done with it. `done()` takes a lock, which a signal handler must not meet."""
+        self.is_expired = False
+        """Whether it was refused before that: the message may still be written, and must not be overtaken."""
         self.is_written = False
         self.error_code = 0
         """librdkafka's, if Kafka has refused the message."""
@@ -77,23 +79,33 @@ class Delivery(Future[int]):
         """Completes the delivery with an offset. Only the producer calls this."""
         self.is_written = True
         try:
-            super().set_result(result)
+            if not self.is_expired:
+                super().set_result(result)
         finally:
             self._note_answer()
 
     def refuse(self, error: Exception) -> None:
         """Completes the delivery with an error. Only the producer calls this."""
-        if not self._is_watched:
-            self._unseen.add(self, error)
         try:
-            self.set_exception(error)
+            if not self.is_expired:
+                self._fail(error)
         finally:
             self._note_answer()
+
+    def expire(self, error: Exception) -> None:
+        """Completes the delivery with an error before its answer. Only the producer calls this."""
+        self.is_expired = True
+        self._fail(error)
 
     @property
     def is_interrupted(self) -> bool:
         """Whether the caller is a signal handler that has interrupted this message's `send`."""
         return self.sending_thread == threading.get_ident()
+
+    def _fail(self, error: Exception) -> None:
+        if not self._is_watched:
+            self._unseen.add(self, error)
+        self.set_exception(error)
 
     def _note_answer(self) -> None:
         self.is_answered = True

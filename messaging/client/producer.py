@@ -251,7 +251,7 @@ class Producer:
 
     def _log_undelivered(self) -> None:
         waiting = {*tuple(self._postponed), *self._poller.in_flight()}
-        if left := Counter(delivery.topic for delivery in waiting):
+        if left := Counter(delivery.topic for delivery in waiting if not delivery.is_expired):
             log.error("%s", undelivered(left))
 
     def _check(self) -> None:

@@ -5,13 +5,13 @@ const { Producer } = require("../../clients/node");
 
 const KEYS = 50;
 
-async function main({ kafka, topic, rate, size, every, bad }) {
+async function main({ kafka, topic, rate, size, burst = 0, every, bad }) {
   const producer = new Producer(kafka);
   const results = [];
   const began = performance.now();
   process.stdin.resume();
   while (!process.stdin.readableEnded) {
-    for (let number = results.length; number < ((performance.now() - began) * rate) / 1000; number++) {
+    for (let number = results.length; number < burst + ((performance.now() - began) * rate) / 1000; number++) {
       const faults = every && number % every === every - 1 ? bad : {};
       const value = Buffer.from(String(number).padEnd(faults.size ?? size));
       const key = faults.keyless ? null : Buffer.from(String(number % KEYS));

@@ -14,7 +14,7 @@ from messaging.client import Producer
 KEYS = 50
 
 
-def main(kafka, topic, rate, size, every=0, bad=None):
+def main(*, kafka, topic, rate, size, burst=0, every=0, bad=None):
     results = {}
 
     def note(number, sent_at, delivery):
@@ -27,7 +27,7 @@ def main(kafka, topic, rate, size, every=0, bad=None):
     number = 0
     with Producer(kafka) as producer:
         while reader.is_alive():
-            while number < (time.monotonic() - began) * rate:
+            while number < burst + (time.monotonic() - began) * rate:
                 faults = bad if every and number % every == every - 1 else {}
                 value = str(number).ljust(faults.get("size", size)).encode()
                 key = None if faults.get("keyless") else b"%d" % (number % KEYS)

@@ -17,6 +17,25 @@ const GROWTH = 1.5;
 /** What the disk guard's hold allows. */
 const HELD_BYTES_A_MS = 4.093;
 
+/** What a new producer may send before an answer. A hold takes that much without a throttle. */
+export const FIRST_CREDIT = 32_000;
+
+/** What a producer may send, which grows with each acknowledgement: it may have begun during a hold. */
+export class Credit {
+  bytes = FIRST_CREDIT;
+  #renewedAt = 0;
+
+  /** Notes an acknowledged message. */
+  earn(size: number): void {
+    this.bytes += 3 * size;
+  }
+
+  /** Gives the first credit again each second, so that a partition without answers stops no other. */
+  renew(now: number): void {
+    if (now - this.#renewedAt >= 1000) [this.bytes, this.#renewedAt] = [Math.max(this.bytes, FIRST_CREDIT), now];
+  }
+}
+
 /** The rounds of one producer that Kafka has throttled. */
 export class Allowance {
   /** Undefined until the first round: only a write shows whether Kafka still throttles. */

@@ -6,7 +6,7 @@
  * begins only after the last answer, so that no old request lands behind its own.
  */
 
-import { Allowance } from "./allowance";
+import { Allowance, Credit } from "./allowance";
 import { SettingsError } from "./errors";
 import { BrokerWatcher } from "./knownBrokers";
 import * as librdkafka from "./librdkafka";
@@ -83,6 +83,7 @@ export class Lane implements Carrier {
   #number = 0;
   readonly #brokers = new BrokerWatcher();
   #allowance: Allowance | undefined;
+  readonly #credit = new Credit();
   readonly #screens = new Map<string, Screen>();
   /** Sends each message in its own batch. */
   #single: Lane | undefined;
@@ -114,7 +115,7 @@ export class Lane implements Carrier {
 
   async disconnect(): Promise<void> {
     const others = [...this.#apart.values(), ...(this.#single ? [this.#single] : [])];
-    await Promise.all([...others.map((lane) => lane.disconnect()), this.#hasUnanswered ? undefined : this.#renew()]);
+    await Promise.all([...others.map((lane) => lane.disconnect()), this.#rest()]);
   }
 
   /** Connects, refreshes a topic's metadata, and returns the leader of each partition; none if Kafka does not say. */
@@ -160,7 +161,7 @@ export class Lane implements Carrier {
   /** Gives librdkafka as much as it may have. */
   #fill(): void {
     const run = this.#run;
-    while (this.#waiting[this.#first]?.isAnswered) this.#shift(); // their time is over
+    while (this.#waiting[this.#first]?.isExpired) this.#shift().drop();
     if (run.state === "new" && this.#waiting.length) void this.#start(run);
     if (run.state !== "ready" || run.underWay.size > run.most) return;
     run.most = Infinity;
@@ -170,7 +171,7 @@ export class Lane implements Carrier {
     if (this.#allowance?.isOver(performance.now())) this.#allowance = undefined;
     const next = this.#waiting[this.#first];
     if (!this.#allowance) {
-      this.#sendWaiting(run, MOST_HANDED_BYTES - run.bytes);
+      this.#credit.bytes -= this.#sendWaiting(run, Math.min(this.#credit.bytes, MOST_HANDED_BYTES - run.bytes));
     } else if (next && !run.underWay.size) {
       const allowed = Math.min(this.#allowance.beginRound(next.size, performance.now()), MOST_HANDED_BYTES);
       this.#allowance.noteRound(this.#sendWaiting(run, allowed));
@@ -188,7 +189,6 @@ export class Lane implements Carrier {
   }
 
   #passOn(run: Run, message: Pending): boolean {
-    if (message.isAnswered) return true;
     const screen = this.#screens.size ? this.#screens.get(message.record.topic) : undefined;
     if (screen && !screen.letsPass(message)) {
       if (screen.parked.length >= MOST_PARKED) return false;
@@ -202,11 +202,11 @@ export class Lane implements Carrier {
   }
 
   /** An array's own `shift` moves all of a long one. */
-  #shift(): void {
+  #shift(): Pending {
+    const message = this.#waiting[this.#first]!;
     this.#waiting[this.#first++] = undefined;
-    if (this.#first * 2 < this.#waiting.length) return;
-    this.#waiting.splice(0, this.#first);
-    this.#first = 0;
+    if (this.#first * 2 >= this.#waiting.length) this.#first -= this.#waiting.splice(0, this.#first).length;
+    return message;
   }
 
   #sendAlone(message: Pending): boolean {
@@ -217,7 +217,8 @@ export class Lane implements Carrier {
 
   /** Whether librdkafka has taken or refused the message; else it has to wait. */
   #hand(run: Run, message: Pending): boolean {
-    if (run.state !== "ready") return false;
+    if (message.isExpired) message.drop();
+    if (message.isExpired || run.state !== "ready") return message.isExpired;
     const { topic, key, value, headers, partition = message.chosenPartition, timestamp = message.createdAt } = message.record;
     try {
       const sent = headers.map(([name, content]) => ({ [name]: content === null ? NULL : solid(content) }));
@@ -246,6 +247,7 @@ export class Lane implements Carrier {
       // librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
       message.reject(timedOut(message.record.topic, this.settings));
     } else if (!error) {
+      this.#credit.earn(message.size);
       message.resolve(String(offset));
     } else if (OF_BATCH.has(error.code) && this.role?.kind !== "single") {
       entry(run.refused, `${message.record.topic} ${partition}`, () => []).push({ message, error });
@@ -364,21 +366,26 @@ export class Lane implements Carrier {
 
   /** A connected producer would keep a process alive that has nothing else to do. */
   #look(): void {
+    this.#credit.renew(performance.now());
     this.#goOn(); // a pause may be over
     const others = process.getActiveResourcesInfo().filter((resource) => !STANDARD_STREAMS.has(resource));
-    if (!others.length && !this.#hasUnanswered) void this.#renew();
+    if (!others.length) void this.#rest();
   }
 
   get #unsent(): Pending[] {
     return this.#waiting.slice(this.#first) as Pending[];
   }
 
-  get #hasUnanswered(): boolean {
+  /** Disconnects unless somebody still waits for a message. */
+  async #rest(): Promise<void> {
     const { underWay, returned } = this.#run;
-    const parked = this.#screens.values().flatMap((screen) => screen.parked);
-    return [underWay.values(), returned.values(), parked, this.#waiting.values()].some((messages) =>
-      messages.some((message) => message?.isAnswered === false),
-    );
+    const parked = [...this.#screens.values()].flatMap((screen) => screen.parked);
+    const isAwaited = (message: Pending): boolean => !message.isExpired;
+    if (underWay.values().some(isAwaited)) return;
+    const left = [...underWay.values(), ...returned, ...parked, ...this.#unsent];
+    if (left.some(isAwaited)) return;
+    for (const message of left) message.drop();
+    await this.#renew();
   }
 }
 

@@ -71,7 +71,6 @@ export class Pacer implements Carrier {
   }
 
   #sort(topic: PacedTopic, message: Pending, now: number): void {
-    if (message.isAnswered) return; // its time was over during a switch
     if (topic.isSwitching) {
       topic.wait(message);
       return;
@@ -116,10 +115,8 @@ export class Pacer implements Carrier {
     }
     for (const batch of this.#schedule.due(now)) {
       const messages = batch.messages.splice(0);
-      const last = messages.at(-1)!;
       this.#scheduled -= messages.length;
-      if (last.isAnswered) batch.isAnswered = true;
-      else this.#batchEnds.set(last, batch);
+      this.#batchEnds.set(messages.at(-1)!, batch);
       for (const message of messages) this.#open(batch.backlog.lane).add(message);
     }
     if (this.#isHolding) {

@@ -5,7 +5,7 @@ import type { Outgoing } from "./transport";
 /** Bytes that Kafka adds to a record at most. */
 const RECORD_BYTES = 36;
 
-/** Takes messages to Kafka, and answers each unless its time is over first. */
+/** Takes messages to Kafka, and answers each. */
 export interface Carrier {
   add(message: Pending): void;
   /** The next message connects again. */
@@ -23,7 +23,10 @@ export class Pending {
   chosenPartition: number | null = null;
   /** Since when the pacer counts it as unanswered. */
   sortedAt = 0;
+  /** Whether librdkafka is done with it. */
   isAnswered = false;
+  /** Whether it was rejected before that: it may still be written, and must not be overtaken. */
+  isExpired = false;
   isWritten = false;
   /** librdkafka's, if Kafka has refused the message. */
   errorCode = 0;
@@ -60,9 +63,20 @@ export class Pending {
     this.#noteAnswer();
   }
 
+  expire(error: unknown): void {
+    this.isExpired = true;
+    this.promise.reject(error);
+    this.forget(this);
+  }
+
+  /** Lets go of an expired message, which can no longer be written. */
+  drop(): void {
+    if (!this.isAnswered) this.#noteAnswer();
+  }
+
   #noteAnswer(): void {
     this.isAnswered = true;
     this.afterAnswer?.(this);
-    this.forget(this);
+    if (!this.isExpired) this.forget(this);
   }
 }

@@ -120,13 +120,11 @@ export class Screen {
   sendDue(send: (message: Pending, isAlone: boolean) => boolean): void {
     this.#noteAnswers();
     for (let [message] = this.parked; message; [message] = this.parked) {
-      const isAlone = !message.isAnswered && !this.accepted.covers(message);
-      if (!message.isAnswered) {
-        const last = this.#last.get(message.line);
-        const wouldOvertake = last?.isAnswered === false && this.#alone.has(last) !== isAlone;
-        if (wouldOvertake || (isAlone && this.#alone.size >= this.#mostAlone) || !send(message, isAlone)) return;
-        this.noteSent(message);
-      }
+      const isAlone = !this.accepted.covers(message);
+      const last = this.#last.get(message.line);
+      const wouldOvertake = last?.isAnswered === false && this.#alone.has(last) !== isAlone;
+      if (wouldOvertake || (isAlone && this.#alone.size >= this.#mostAlone) || !send(message, isAlone)) return;
+      this.noteSent(message);
       this.parked.shift();
       if (isAlone) this.#alone.add(message);
       else this.#release(message);

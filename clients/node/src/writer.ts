@@ -69,7 +69,7 @@ export class LibrdkafkaWriter implements Writer {
     const latest = now - deliveryMs(this.settings) - EXPIRY_MS;
     this.#isBehind = false;
     for (const message of this.#unanswered) {
-      if (message.sentAt < latest) message.reject(timedOut(message.record.topic, this.settings));
+      if (message.sentAt < latest) message.expire(timedOut(message.record.topic, this.settings));
       else if (message.sentAt < now - BEHIND_MS) this.#isBehind = true;
     }
     if (this.#unanswered.size) return;

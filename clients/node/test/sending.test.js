@@ -77,6 +77,8 @@ test("a doubtful message goes alone, between those of its key, and holds up no o
   assert.deepEqual(sendDue(), []);
   before.resolve("1");
   assert.deepEqual(sendDue(), [[old, true]]);
+  old.expire(new Error("it may still be written"));
+  assert.deepEqual(sendDue(), []);
   old.resolve("2");
   assert.deepEqual(sendDue(), [[after, false]]);
   const others = [{ ahead: -HOUR / 2 }, { ahead: -3 * HOUR }, { ahead: HOUR }, { key: null }];

@@ -65,7 +65,7 @@ class Routing:
 
     def may_switch(self) -> bool:
         """Whether no switch is under way, and nothing is left of what the last one has waited for in vain."""
-        return not self.is_switching and all(delivery.done() for delivery in self._earlier)
+        return not self.is_switching and all(delivery.is_answered for delivery in self._earlier)
 
     def switch(self, layout: Layout, earlier: Iterable[Delivery], now: float) -> None:
         """Begins to change the layout; `earlier` are all unanswered messages that were sorted before."""
@@ -79,7 +79,7 @@ class Routing:
 
     def end_switch(self, now: float) -> list[Outgoing]:
         """Ends the switch if it can, or is stuck; returns the messages that have waited for it."""
-        earlier = [delivery for delivery in self._earlier if not delivery.done()]
+        earlier = [delivery for delivery in self._earlier if not delivery.is_answered]
         if len(earlier) < len(self._earlier):
             self._progress_at = now
         self._earlier = earlier

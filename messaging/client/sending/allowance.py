@@ -15,6 +15,40 @@ CALM_SECONDS = 30.0
 """The rounds end after so long without a throttle. Kafka measures a rate over 11 seconds."""
 FIRST_BYTES = 1000
 _GROWTH = 1.5
+FIRST_CREDIT = 32_000
+"""What a new producer may send before an answer. A hold takes that much without a throttle."""
+TRUSTED_BYTES = 2_000_000
+
+
+class Credit:
+    """What a new producer may send. It grows only with acknowledgements, in case a hold is on."""
+
+    def __init__(self) -> None:
+        self.bytes = FIRST_CREDIT
+        self._acknowledged = 0
+        self._renewed_at = 0.0
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the producer may send freely."""
+        return self._acknowledged > TRUSTED_BYTES
+
+    def take(self, size: int) -> bool:
+        """Spends some of it, unless none is left."""
+        if self.bytes <= 0:
+            return False
+        self.bytes -= size
+        return True
+
+    def earn(self, size: int) -> None:
+        """Notes an acknowledged message."""
+        self.bytes += 3 * size
+        self._acknowledged += size
+
+    def renew(self, now: float) -> None:
+        """Gives the first credit again each second, so that a partition without answers stops no other."""
+        if now - self._renewed_at >= 1:
+            self.bytes, self._renewed_at = max(self.bytes, FIRST_CREDIT), now
 
 
 class Allowance:

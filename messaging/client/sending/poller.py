@@ -13,7 +13,7 @@ import re
 import threading
 import time
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import Any
@@ -29,6 +29,7 @@ from messaging.client.login import LoginWatcher
 from messaging.client.refusals import RefusedClient
 from messaging.client.repeats import Repeats
 from messaging.client.sending import refused_batches
+from messaging.client.sending.allowance import Credit
 from messaging.client.sending.message import Outgoing
 from messaging.client.sending.refused_batches import Report
 from messaging.client.sending.screen import MOST_PARKED, Screen
@@ -51,6 +52,7 @@ _BRIEF_SECONDS = 0.005
 _METADATA_SECONDS = 2.0
 _EXPIRY_SECONDS = 1.0
 """How often librdkafka looks for messages whose time is over. It gets that long to report them itself."""
+_NO_LOCK = nullcontext()
 _EXPECTED = re.compile(r"gap-less guarantee|gapless\.guarantee is experimental")
 """librdkafka logs its stop at a refused batch as a fatal error, though this producer continues."""
 
@@ -97,6 +99,7 @@ class Poller(ReportingThread):
         """How many of them it had not sent. Any more were in a request that got no answer."""
         self._failure: Any = None
         """The error that replaces the producer, if its messages may not be sent again."""
+        self._credit: Credit | None = Credit()
         self._screens: dict[str, Screen] = {}
         self._single: Poller | None = None
         """Sends each message in its own batch."""
@@ -119,10 +122,9 @@ class Poller(ReportingThread):
             self._unanswered[delivery] = None
             if self._waiting or self._throttles.allowance or self._returned is not None:
                 is_taken = self._keep(Outgoing(delivery, value, key, headers))
-            elif screen := self._screens.get(delivery.topic):
+            elif self._credit or self._screens:
                 message = Outgoing(delivery, value, key, headers)
-                passes = screen.lets_pass(message)
-                is_taken = self._join_batch(message, screen) if passes else self._keep(message)
+                is_taken = self._join_batch(message) if self._may_leave(message) else self._keep(message)
             else:
                 is_taken = self._produce(delivery, value, key, headers)
         finally:
@@ -165,7 +167,7 @@ class Poller(ReportingThread):
 
     def run(self) -> None:
         """Receives reports until none are left."""
-        while self._unanswered or not self._closing.is_set():
+        while not self._closing.is_set() or not all(each.is_expired for each in tuple(self._unanswered)):
             try:
                 self._expire()
                 self._take_reports()
@@ -191,9 +193,14 @@ class Poller(ReportingThread):
         self._waiting.append(message)
         return True
 
-    def _join_batch(self, message: Outgoing, screen: Screen) -> bool:
+    def _may_leave(self, message: Outgoing) -> bool:
+        message.check_headers()
+        screen, credit = self._screens.get(message.delivery.topic), self._credit
+        return (not screen or screen.lets_pass(message)) and (not credit or credit.take(message.size))
+
+    def _join_batch(self, message: Outgoing) -> bool:
         is_taken = self._produce(*message)
-        if is_taken:
+        if is_taken and (screen := self._screens.get(message.delivery.topic)):
             screen.note_sent(message)
         return is_taken
 
@@ -201,6 +208,9 @@ class Poller(ReportingThread):
         self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers | None
     ) -> bool:
         """Whether librdkafka has taken or refused the message; False if it is full or has stopped."""
+        if delivery.is_expired:
+            self._refuse(Outgoing(delivery, value, key, headers), KafkaError(_TIMED_OUT))
+            return True
         partition, timestamp = delivery.placement
         try:
             self._producer.produce(
@@ -226,6 +236,12 @@ class Poller(ReportingThread):
         now = time.monotonic()
         if self._throttles.allowance and self._throttles.allowance.is_over(now):
             self._throttles.allowance = None
+        if self._credit:
+            self._credit.renew(now)
+            self._credit = None if self._credit.is_over or self.is_throttled else self._credit
+        while self._waiting and self._waiting[0].delivery.is_expired:  # they must not count as a round
+            self._refuse(self._waiting[0], KafkaError(_TIMED_OUT))
+            self._removed_bytes += self._waiting.popleft().size
         for screen in self._screens.values():
             for message, is_alone in screen.due():
                 if not (self._send_alone(message) if is_alone else self._produce(*message)):
@@ -245,14 +261,10 @@ class Poller(ReportingThread):
         return self._removed_bytes - before
 
     def _pass_on(self, message: Outgoing) -> bool:
-        if message.delivery.is_answered:
-            return True
+        if self._may_leave(message):
+            return self._join_batch(message)
         screen = self._screens.get(message.delivery.topic)
-        if screen is None:
-            return self._produce(*message)
-        if screen.lets_pass(message):
-            return self._join_batch(message, screen)
-        if len(screen.parked) >= MOST_PARKED:
+        if not screen or screen.lets_pass(message) or len(screen.parked) >= MOST_PARKED:
             return False
         screen.park(message)
         return True
@@ -304,7 +316,7 @@ class Poller(ReportingThread):
             self._take_reports()
             self._unsent_count = len(returned)
         may_land_later = self._throttles.is_muted and len(returned) != self._unsent_count
-        if len(self._producer) or may_land_later or (self._single and self._single.in_flight()):
+        if len(self._producer) or may_land_later or any(each.is_asking for each in self._screens.values()):
             return
         if self._failure:
             for report in returned:
@@ -346,8 +358,10 @@ class Poller(ReportingThread):
             return
         self._expire_at = now + _EXPIRY_SECONDS
         latest = now - self._delivery_seconds - _EXPIRY_SECONDS
-        for delivery in [each for each in tuple(self._unanswered) if each.sent_at < latest]:
-            self._refuse(Outgoing(delivery, None, None, None), KafkaError(_TIMED_OUT))
+        for delivery in tuple(self._unanswered):
+            if delivery.sent_at < latest and not delivery.is_expired:
+                reason = refusals.of_message(KafkaError(_TIMED_OUT), delivery, None, None, self._kafka)
+                self._complete(delivery, delivery.expire, reason)
 
     def _on_report(self, delivery: Delivery, headers: Headers | None, error: Any, record: Any) -> None:
         """Must not raise, because an exception ends librdkafka's poll."""
@@ -363,14 +377,9 @@ class Poller(ReportingThread):
             # librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
             self._refuse(Outgoing(delivery, None, None, None), KafkaError(_TIMED_OUT))
             return
-        try:
-            with self._reporting:
-                if not delivery.is_answered:
-                    delivery.set_result(offset)
-        except BaseException:
-            log.exception("the report on a message for %s failed", delivery.topic)
-        finally:
-            self._unanswered.pop(delivery, None)
+        if self._credit:
+            self._credit.earn(Outgoing(delivery, record.value(), record.key(), headers).size)
+        self._complete(delivery, delivery.set_result, offset)
 
     def _is_returned(self, code: int) -> bool:
         """Whether a message with this error may yet be written by the next producer."""
@@ -386,13 +395,16 @@ class Poller(ReportingThread):
         else:
             delivery.error_code = error.code()
             reason = refusals.of_message(error, delivery, message.value, message.key, self._kafka)
-        # A sender must not wait for the lock: its holder may be a callback that waits to send.
-        is_sender = not isinstance(threading.current_thread(), ReportingThread)
+        self._complete(delivery, delivery.refuse, reason)
+
+    def _complete[Result](self, delivery: Delivery, method: Callable[[Result], None], result: Result) -> None:
+        """Calls a method that runs the application's callbacks."""
         try:
-            with nullcontext() if is_sender else self._reporting:
-                if not delivery.is_answered:
-                    delivery.refuse(reason)
+            # A sender must not wait for the lock: its holder may be a callback that waits to send.
+            with self._reporting if isinstance(threading.current_thread(), ReportingThread) else _NO_LOCK:
+                method(result)
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
         finally:
-            self._unanswered.pop(delivery, None)
+            if delivery.is_answered:
+                self._unanswered.pop(delivery, None)

@@ -96,6 +96,11 @@ class Screen:
         self._most_alone = 1
         """One acceptance may clear all doubts, so more go alone at a time only while Kafka refuses them."""
 
+    @property
+    def is_asking(self) -> bool:
+        """Whether a message that went alone has no answer yet."""
+        return not all(delivery.is_answered for delivery in self.alone)
+
     def lets_pass(self, message: Outgoing) -> bool:
         """Whether the message may join a batch now."""
         return message.line not in self._held_lines and self.accepted.covers(message)
@@ -114,9 +119,6 @@ class Screen:
         self._note_answers()
         while self.parked:
             message = self.parked[0]
-            if message.delivery.is_answered:  # its time is over
-                self._release(self.parked.popleft())
-                continue
             is_alone = not self.accepted.covers(message)
             last = self._last.get(message.line)
             would_overtake = last is not None and not last.is_answered and (last in self.alone) != is_alone

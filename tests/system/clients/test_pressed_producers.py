@@ -85,6 +85,11 @@ class Gateway:
     def wait_for_bytes(self, count, seconds=60):
         harness.wait_for(lambda: self.stored_bytes() > count, f"{count} bytes", seconds)
 
+    def most_bytes_within(self, seconds, enough):
+        end = time.monotonic() + seconds
+        harness.wait_for(lambda: self.stored_bytes() > enough or time.monotonic() > end, "the end")
+        return self.stored_bytes()
+
     def _assert_each_acknowledged_once_in_order(self):
         by_key = defaultdict(list)
         with closing(Consumer(self._kafka | {"group.id": "test", "enable.partition.eof": True})) as consumer:
@@ -116,15 +121,24 @@ def test_a_held_producer_writes_about_its_quota_and_goes_on_within_seconds(gatew
             "the hold",
             pause=0.2,
         )
-        before, end = gateway.stored_bytes(), time.monotonic() + 25
+        before = gateway.stored_bytes()
         most = before + 1_000_000  # a single full batch
-        harness.wait_for(lambda: gateway.stored_bytes() > most or time.monotonic() > end, "the hold's end")
-        assert gateway.stored_bytes() < most
+        assert gateway.most_bytes_within(25, enough=most) < most
 
         gateway.limit(None)
         gateway.wait_for_bytes(before + 25 * 500 * 1000, seconds=45)
 
     assert not any(error for error, _ in gateway.results)
+
+
+def test_a_producer_that_begins_with_a_burst_during_a_hold_is_held_and_goes_on(gateway):
+    gateway.limit(HELD_RATE)
+    with gateway.running({}, {}, rate=10, size=1000, burst=5000):
+        gateway.wait_for_bytes(0)
+        assert gateway.most_bytes_within(15, enough=500_000) < 500_000
+
+        gateway.limit(None)
+        gateway.wait_for_bytes(5_000_000, seconds=60)
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,14 @@ from messaging.client import producer as producer_module
 from messaging.client.delivery import Delivery, Unseen
 from messaging.client.placement import Placement
 from messaging.client.sending import allowance, refused_batches
-from messaging.client.sending.allowance import CALM_SECONDS, FIRST_BYTES, PAUSE_SECONDS, Allowance
+from messaging.client.sending.allowance import (
+    CALM_SECONDS,
+    FIRST_BYTES,
+    FIRST_CREDIT,
+    PAUSE_SECONDS,
+    Allowance,
+    Credit,
+)
 from messaging.client.sending.message import Outgoing
 from messaging.client.sending.refused_batches import Report
 from messaging.client.sending.screen import Accepted, Screen
@@ -162,6 +169,33 @@ def test_no_bad_message_joins_a_batch_and_each_key_keeps_its_order(seed):
     valid = [each for each in sent if not is_bad(each)]
     assert sorted(written, key=lambda each: each.key) == sorted(valid, key=lambda each: each.key)
     assert alone < len(sent) - len(valid) + 40
+
+
+def test_a_new_producer_earns_its_credit_and_gets_a_little_without_answers():
+    credit = Credit()
+    assert (credit.take(FIRST_CREDIT), credit.take(1)) == (True, False)
+
+    credit.earn(1000)
+    assert (credit.take(2000), credit.take(1000), credit.take(1)) == (True, True, False)
+    credit.renew(5)
+    assert (credit.bytes, credit.is_over) == (FIRST_CREDIT, False)
+
+
+def test_no_message_of_its_line_passes_an_expired_one_that_may_still_be_written():
+    screen = Screen()
+    screen.accepted.doubt_sizes()
+    first, second = message(), message()
+    screen.park(first)
+    assert [*screen.due()] == [(first, True)]
+    screen.accepted = Accepted()
+    screen.park(second)
+
+    first.delivery.expire(TimeoutError())
+    assert first.delivery.done()
+    assert [*screen.due()] == []
+
+    first.delivery.set_result(0)
+    assert [*screen.due()] == [(second, False)]
 
 
 def test_a_report_without_an_offset_is_no_acknowledgement(broker, topic):
