@@ -25,6 +25,8 @@ class Delivery(Future[int]):
         self.topic = topic
         self.placement = placement
         """The partition and the timestamp that were given; a message that is sent again keeps them."""
+        self.key: bytes | None = None
+        """For the pacer, which must know whose messages are under way."""
         self.chosen_partition = -1
         """Where a paced message goes that was given none; -1 leaves it to librdkafka."""
         self.created_ms = time.time_ns() // 1_000_000

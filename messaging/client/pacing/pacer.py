@@ -35,6 +35,10 @@ _RETRY_SECONDS = 1.0
 _TICK_SECONDS = 0.02
 _MOST_TOPICS = 10_000
 """Beyond it, idle topics are forgotten."""
+MOST_PRODUCERS = 4
+"""With more slow producers in a process, the threads of their lanes would mostly wait for each other."""
+_slow_at: dict[int, float] = {}
+"""When each open producer has last had a slow topic."""
 
 
 @dataclass(eq=False, slots=True)
@@ -90,6 +94,7 @@ class Pacer:
     ) -> bool:
         """Writes a message unless that would block."""
         now = time.monotonic()
+        delivery.key = key
         with self._lock:
             topic = self._topics.get(delivery.topic) or self._add_topic(delivery.topic)
             if topic.routing and topic.is_idle and not self._interruptions:
@@ -135,6 +140,7 @@ class Pacer:
         """Hands all held messages over, and waits until each message is delivered or refused."""
         with self._lock:
             self._is_closing = True
+        _slow_at.pop(id(self), None)
         self._look_ups.put(None)
         self._work.put(lambda: None)
         for thread in self._threads:
@@ -166,6 +172,7 @@ class Pacer:
 
     def _begin_look_up(self, topic: _Topic) -> None:
         topic.look_up_at = math.inf
+        _slow_at[id(self)] = time.monotonic()
         if not self._threads and not self._is_closing:
             with suppress(RuntimeError):  # no thread can start, as while Python exits: nothing is paced then
                 for target, name in ((self._pace, "messaging-pacing"), (self._look_up, "messaging-layouts")):
@@ -176,7 +183,8 @@ class Pacer:
 
     def _look_up(self) -> None:
         while (topic := self._look_ups.get()) and not self._is_closing:
-            if layout := self._lanes.look_up(topic.name):
+            layout = self._lanes.look_up(topic.name) if topic.routing or not _is_crowded() else None
+            if layout:
                 self._work.put(partial(self._take_layout, topic, layout))
             topic.look_up_at = time.monotonic() + (LOOK_UP_SECONDS if layout else _RETRY_SECONDS)
 
@@ -204,17 +212,17 @@ class Pacer:
             routing = topic.routing or Routing()
             if self._is_closing or self._interruptions or self._topics.get(topic.name) is not topic:
                 return
-            if routing.take_leaders(layout) or not routing.may_switch():
+            if routing.take_leaders(layout) or routing.is_switching or (not topic.routing and _is_crowded()):
                 return
             topic.routing = self._switching[topic] = routing
             topic.unanswered += 1
         in_lanes = (delivery for poller in self._lanes.pollers.values() for delivery in poller.in_flight())
         earlier = [delivery for delivery in (*self._sorted, *in_lanes) if delivery.topic == topic.name]
-        routing.switch(layout, earlier, time.monotonic())
+        routing.switch(layout, earlier)
 
     def _end_switches(self) -> None:
         for topic, routing in tuple(self._switching.items()):
-            for message in routing.end_switch(time.monotonic()):
+            for message in routing.take_released():
                 self._sort(routing, message)
             if not routing.is_switching:
                 del self._switching[topic]
@@ -222,14 +230,9 @@ class Pacer:
                     topic.unanswered -= 1
 
     def _sort(self, routing: Routing, message: Outgoing) -> None:
-        if routing.is_switching:
-            routing.wait(message)
-            return
-        self._sorted[message.delivery] = None
         if backlog := routing.backlog_of(message):
+            self._sorted[message.delivery] = None
             self._schedule.add(backlog, message, time.monotonic())
-        else:
-            self._unsent[DIRECT].append(message)
 
     def _send_unsent(self) -> None:
         for lane, messages in self._unsent.items():
@@ -241,6 +244,11 @@ class Pacer:
                 except BaseException as error:  # noqa: BLE001 - from a wrong header, or from a callback
                     _fail(messages[0].delivery, error)
                 del self._sorted[messages.popleft().delivery]
+
+
+def _is_crowded() -> bool:
+    since = time.monotonic() - 2 * LOOK_UP_SECONDS
+    return sum(moment > since for moment in tuple(_slow_at.values())) > MOST_PRODUCERS
 
 
 def _fail(delivery: Delivery, error: BaseException) -> None:

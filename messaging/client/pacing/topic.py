@@ -1,11 +1,12 @@
 """Whether a topic is slow, and how its messages change lanes without losing their order."""
 
+from collections import defaultdict
 from collections.abc import Iterable
 
 from messaging.client.delivery import Delivery
 from messaging.client.pacing.lanes import DIRECT
 from messaging.client.pacing.layout import ANY, Layout
-from messaging.client.pacing.schedule import LATE_SECONDS, Backlog
+from messaging.client.pacing.schedule import Backlog
 from messaging.client.sending.message import Outgoing
 
 SLOW_SECONDS = 0.05
@@ -35,24 +36,22 @@ class Pressure:
 
 
 class Routing:
-    """Sorts a topic's messages into backlogs. Without a layout, they all go to the direct lane.
+    """Sorts a topic's messages into backlogs.
 
-    With another number of partitions, keys belong to other lanes. So new messages wait until all earlier ones
-    are answered. If those get stuck, the former layout stays, and other partitions are not held up.
+    With a new layout, keys belong to other lanes. So a partition's new messages wait until the earlier ones
+    of its keys are answered. Other partitions go on meanwhile.
     """
 
     def __init__(self) -> None:
         self.layout: Layout | None = None
         self._backlogs: dict[int, Backlog[Outgoing]] = {}
-        self._next: Layout | None = None
-        self._earlier: list[Delivery] = []
-        self._progress_at = 0.0
-        self._later: list[Outgoing] = []
+        self._earlier: dict[int, list[Delivery]] = {}
+        self._later: defaultdict[int, list[Outgoing]] = defaultdict(list)
 
     @property
     def is_switching(self) -> bool:
-        """Whether new messages wait for earlier ones."""
-        return self._next is not None
+        """Whether new messages of some partition wait for earlier ones."""
+        return bool(self._earlier)
 
     def take_leaders(self, layout: Layout) -> bool:
         """Takes a layout over if no key changes its lane by that."""
@@ -63,38 +62,32 @@ class Routing:
             backlog.leader = ANY if partition == ANY else layout.leaders[partition]
         return True
 
-    def may_switch(self) -> bool:
-        """Whether no switch is under way, and nothing is left of what the last one has waited for in vain."""
-        return not self.is_switching and all(delivery.is_answered for delivery in self._earlier)
+    def switch(self, layout: Layout, earlier: Iterable[Delivery]) -> None:
+        """Changes the layout; `earlier` are all unanswered messages that were sorted before."""
+        self.layout, self._backlogs = layout, {}
+        for delivery in earlier:
+            partition = layout.partition_of(delivery.key, delivery.placement.partition)
+            if partition != ANY:
+                self._earlier.setdefault(partition, []).append(delivery)
 
-    def switch(self, layout: Layout, earlier: Iterable[Delivery], now: float) -> None:
-        """Begins to change the layout; `earlier` are all unanswered messages that were sorted before."""
-        self._next = layout
-        self._earlier = list(earlier)
-        self._progress_at = now
-
-    def wait(self, message: Outgoing) -> None:
-        """Keeps a message until the switch has ended."""
-        self._later.append(message)
-
-    def end_switch(self, now: float) -> list[Outgoing]:
-        """Ends the switch if it can, or is stuck; returns the messages that have waited for it."""
-        earlier = [delivery for delivery in self._earlier if not delivery.is_answered]
-        if len(earlier) < len(self._earlier):
-            self._progress_at = now
-        self._earlier = earlier
-        if earlier and now - self._progress_at < LATE_SECONDS:
-            return []
-        if not earlier:
-            self.layout, self._backlogs = self._next, {}
-        later, self._later, self._next = self._later, [], None
-        return later
+    def take_released(self) -> list[Outgoing]:
+        """Returns the messages whose wait for earlier ones is over."""
+        released = []
+        for partition, earlier in tuple(self._earlier.items()):
+            while earlier and earlier[-1].is_answered:
+                earlier.pop()
+            if not earlier:
+                del self._earlier[partition]
+                released += self._later.pop(partition, ())
+        return released
 
     def backlog_of(self, message: Outgoing) -> Backlog[Outgoing] | None:
-        """Returns where a message waits for its turn; None if it goes to the direct lane at once."""
-        if self.layout is None:
-            return None
+        """Returns where a message waits for its turn; None if it is kept for `take_released`."""
+        assert self.layout  # noqa: S101 - for mypy: the first switch comes before any message
         partition = self.layout.partition_of(message.key, message.delivery.placement.partition)
+        if partition in self._earlier:
+            self._later[partition].append(message)
+            return None
         message.delivery.chosen_partition = partition
         if partition not in self._backlogs:
             leader = ANY if partition == ANY else self.layout.leaders[partition]

@@ -179,6 +179,17 @@ def test_a_flood_ends_the_pacing_in_order(slow, monkeypatch):
     assert all(numbers == sorted(numbers) for numbers in numbers_by_partition(slow))
 
 
+def test_pacing_stays_off_while_too_many_producers_of_the_process_are_slow(slow, monkeypatch):
+    monkeypatch.setattr(pacer, "MOST_PRODUCERS", 0)
+    with Producer(slow.kafka) as producer:
+        sender = Sender(producer)
+        sender.until(lambda: len(sender.deliveries) > 600)
+        assert not any(map(is_paced, sender.deliveries))
+
+        monkeypatch.setattr(pacer, "MOST_PRODUCERS", 1)
+        sender.until_paced()
+
+
 def test_a_buffer_is_sent_also_without_pacing(slow):
     with Producer(slow.kafka) as producer:
         producer.send_bytes("slow", bytearray(b"1"), memoryview(b"k"), partition=0)

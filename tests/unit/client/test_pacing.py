@@ -151,36 +151,25 @@ def test_a_flood_waits_briefly_for_the_end_of_pacing(share, waits):
     assert (flood.is_on, flood.must_wait(1), flood.must_wait(1 + DRAIN_SECONDS)) == (waits, waits, False)
 
 
-def test_messages_change_lanes_only_after_all_earlier_ones_are_answered():
+def test_a_key_changes_lanes_only_after_its_earlier_messages_are_answered_and_holds_up_no_other_partition():
     routing = Routing()
+    keys = {TWO.partition_of(key, None): key for key in (b"%d" % number for number in range(9))}
     earlier = [delivery(), delivery()]
-    later = message()
-    routing.switch(TWO, earlier, 0)
-    routing.wait(later)
+    for each in earlier:
+        each.key = keys[0]
+    later = message(keys[0])
+    routing.switch(TWO, earlier)
 
-    earlier[0].set_result(0)
-    assert routing.end_switch(LATE_SECONDS * 0.9) == routing.end_switch(LATE_SECONDS * 1.8) == []
-    earlier[1].set_result(1)
-
-    assert routing.end_switch(LATE_SECONDS * 1.9) == [later]
-    assert routing.backlog_of(later).lane == TWO.lanes[later.delivery.chosen_partition]
-    assert later.delivery.chosen_partition == TWO.partition_of(later.key, None)
+    assert routing.backlog_of(later) is None
+    assert routing.backlog_of(message(keys[1])).lane == TWO.lanes[1]
     assert routing.backlog_of(message(key=None)).lane == DIRECT
+    earlier[1].set_result(0)
+    assert routing.take_released() == []
+    earlier[0].set_result(1)
 
-
-def test_a_stuck_switch_keeps_the_former_layout_until_the_stuck_message_is_answered():
-    routing = Routing()
-    routing.switch(TWO, [], 0)
-    routing.end_switch(0)
-    stuck, later = delivery(), message()
+    assert (routing.take_released(), routing.is_switching) == ([later], False)
+    assert (routing.backlog_of(later).lane, later.delivery.chosen_partition) == (TWO.lanes[0], 0)
     assert not routing.take_leaders(THREE)
-    routing.switch(THREE, [stuck], 0)
-    routing.wait(later)
-
-    assert routing.end_switch(LATE_SECONDS) == [later]
-    assert (routing.layout, routing.may_switch()) == (TWO, False)
-    stuck.set_result(0)
-    assert routing.may_switch()
 
 
 @pytest.mark.parametrize(
