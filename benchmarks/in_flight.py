@@ -23,10 +23,7 @@ WRITERS = {
     "Python": [sys.executable, "-m", "benchmarks.burst_writer"],
     "Node.js": ["node", "benchmarks/burst_writer.js"],
 }
-SIDES = {
-    "default": {},
-    "five in flight, without idempotence": {"enable.idempotence": False, "max.in.flight": 5},
-}
+SIDES: dict[str, dict[str, object]] = {"default": {}}
 LATENCIES_MS = (0, 20)
 BURSTS = (100, 20_000)
 """How many messages a writer sends before it waits for their acknowledgements."""

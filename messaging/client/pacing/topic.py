@@ -72,7 +72,7 @@ class Routing:
 
     def take_released(self) -> list[Outgoing]:
         """Returns the messages whose wait for earlier ones is over."""
-        released = []
+        released: list[Outgoing] = []
         for partition, earlier in tuple(self._earlier.items()):
             while earlier and earlier[-1].is_answered:
                 earlier.pop()

@@ -52,7 +52,6 @@ _BRIEF_SECONDS = 0.005
 _METADATA_SECONDS = 2.0
 _EXPIRY_SECONDS = 1.0
 """How often librdkafka looks for messages whose time is over. It gets that long to report them itself."""
-_NO_LOCK = nullcontext()
 _EXPECTED = re.compile(r"gap-less guarantee|gapless\.guarantee is experimental")
 """librdkafka logs its stop at a refused batch as a fatal error, though this producer continues."""
 
@@ -395,13 +394,16 @@ class Poller(ReportingThread):
         else:
             delivery.error_code = error.code()
             reason = refusals.of_message(error, delivery, message.value, message.key, self._kafka)
-        self._complete(delivery, delivery.refuse, reason)
+        # A sender must not wait for the lock: its holder may be a callback that waits to send.
+        is_sender = not isinstance(threading.current_thread(), ReportingThread)
+        self._complete(delivery, delivery.refuse, reason, is_sender=is_sender)
 
-    def _complete[Result](self, delivery: Delivery, method: Callable[[Result], None], result: Result) -> None:
+    def _complete[Result](
+        self, delivery: Delivery, method: Callable[[Result], None], result: Result, *, is_sender: bool = False
+    ) -> None:
         """Calls a method that runs the application's callbacks."""
         try:
-            # A sender must not wait for the lock: its holder may be a callback that waits to send.
-            with self._reporting if isinstance(threading.current_thread(), ReportingThread) else _NO_LOCK:
+            with nullcontext() if is_sender else self._reporting:
                 method(result)
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
