@@ -20,12 +20,12 @@ const HELD_BYTES_A_MS = 4.093;
 /** What a new producer may send before an answer. A hold takes that much without a throttle. */
 export const FIRST_CREDIT = 32_000;
 
-/** What a producer may send, which grows with each acknowledgement: it may have begun during a hold. */
+/** What a producer may send, which grows with each of Kafka's answers: it may have begun during a hold. */
 export class Credit {
   bytes = FIRST_CREDIT;
   #renewedAt = 0;
 
-  /** Notes an acknowledged message. */
+  /** Notes a message that Kafka has taken or refused. */
   earn(size: number): void {
     this.bytes += 3 * size;
   }

@@ -171,7 +171,7 @@ export class Lane implements Carrier {
     if (this.#allowance?.isOver(performance.now())) this.#allowance = undefined;
     const next = this.#waiting[this.#first];
     if (!this.#allowance) {
-      this.#credit.bytes -= this.#sendWaiting(run, Math.min(this.#credit.bytes, MOST_HANDED_BYTES - run.bytes));
+      this.#sendWaiting(run, Math.min(this.#credit.bytes, MOST_HANDED_BYTES - run.bytes));
     } else if (next && !run.underWay.size) {
       const allowed = Math.min(this.#allowance.beginRound(next.size, performance.now()), MOST_HANDED_BYTES);
       this.#allowance.noteRound(this.#sendWaiting(run, allowed));
@@ -225,6 +225,7 @@ export class Lane implements Carrier {
       run.producer.produce(topic, partition, value && solid(value), key && solid(key), timestamp, message.number, sent);
       run.underWay.set(message.number, message);
       run.bytes += message.size;
+      this.#credit.bytes -= message.size;
     } catch (error) {
       const { code } = error as KafkaError;
       if (code === QUEUE_FULL) run.most = run.underWay.size / 2;
@@ -240,14 +241,15 @@ export class Lane implements Carrier {
     if (!message) return;
     run.underWay.delete(message.number);
     run.bytes -= message.size;
-    run.hasWorked ||= !error || error.code > 0;
+    const isOfKafka = !error || error.code > 0;
+    run.hasWorked ||= isOfKafka;
+    if (isOfKafka) this.#credit.earn(message.size);
     // librdkafka stops at each refusal by Kafka.
     if (error && error.code > 0) run.mayResend = true;
     if (!error && offset < 0 && isIdempotent(this.settings)) {
       // librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
       message.reject(timedOut(message.record.topic, this.settings));
     } else if (!error) {
-      this.#credit.earn(message.size);
       message.resolve(String(offset));
     } else if (OF_BATCH.has(error.code) && this.role?.kind !== "single") {
       entry(run.refused, `${message.record.topic} ${partition}`, () => []).push({ message, error });

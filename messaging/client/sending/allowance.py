@@ -21,17 +21,17 @@ TRUSTED_BYTES = 2_000_000
 
 
 class Credit:
-    """What a new producer may send. It grows only with acknowledgements, in case a hold is on."""
+    """What a new producer may send. It grows only with Kafka's answers, in case a hold is on."""
 
     def __init__(self) -> None:
         self.bytes = FIRST_CREDIT
-        self._acknowledged = 0
+        self._answered = 0
         self._renewed_at = 0.0
 
     @property
     def is_over(self) -> bool:
         """Whether the producer may send freely."""
-        return self._acknowledged > TRUSTED_BYTES
+        return self._answered > TRUSTED_BYTES
 
     def take(self, size: int) -> bool:
         """Spends some of it, unless none is left."""
@@ -41,9 +41,9 @@ class Credit:
         return True
 
     def earn(self, size: int) -> None:
-        """Notes an acknowledged message."""
+        """Notes a message that Kafka has taken or refused."""
         self.bytes += 3 * size
-        self._acknowledged += size
+        self._answered += size
 
     def renew(self, now: float) -> None:
         """Gives the first credit again each second, so that a partition without answers stops no other."""

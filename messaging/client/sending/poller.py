@@ -364,6 +364,8 @@ class Poller(ReportingThread):
 
     def _on_report(self, delivery: Delivery, headers: Headers | None, error: Any, record: Any) -> None:
         """Must not raise, because an exception ends librdkafka's poll."""
+        if self._credit and (error is None or error.code() > 0):  # Kafka has answered
+            self._credit.earn(Outgoing(delivery, record.value(), record.key(), headers).size)
         if error is not None:
             message = Outgoing(delivery, record.value(), record.key(), headers)
             if self._is_returned(error.code()):
@@ -376,8 +378,6 @@ class Poller(ReportingThread):
             # librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
             self._refuse(Outgoing(delivery, None, None, None), KafkaError(_TIMED_OUT))
             return
-        if self._credit:
-            self._credit.earn(Outgoing(delivery, record.value(), record.key(), headers).size)
         self._complete(delivery, delivery.set_result, offset)
 
     def _is_returned(self, code: int) -> bool:
