@@ -67,13 +67,14 @@ class Sender:
     def _flood(self, messages, size, rate):
         answers = threading.Semaphore(0)
         sent = 0
-        has_blocked = False
-        while sent < messages and not has_blocked:
+        blocked_seconds = 0
+        while sent < messages and blocked_seconds < BLOCKED_SECONDS:
             began = time.monotonic()
             delivery = self._producer.send_bytes(self._topic, b"x" * size)
             delivery.add_done_callback(lambda done: (done.exception(), answers.release()))
             sent += 1
-            has_blocked = time.monotonic() > began + BLOCKED_SECONDS
+            if (seconds := time.monotonic() - began) > 0.2:
+                blocked_seconds += seconds
             if sent % 100 == 0:
                 time.sleep(100 / rate)
         self._tell("flood_sent")
