@@ -4,16 +4,19 @@ An invalid value becomes a :class:`Fault`, and reading continues, so that all fa
 once.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from difflib import get_close_matches
 from typing import Any
 
+import yaml
+
+from messaging.texts import slips
 from messaging.texts.phrases import bare_key, join_phrases, phrase
-from messaging.texts.text import LONGEST_SHOWN, shown
+from messaging.texts.text import shown
 
 Section = Mapping[str, Any]
 """The values of a mapping's keys, validated and with defaults filled in."""
+_LONGEST_ADVICE = 300
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,11 +28,17 @@ class Fault:
     problem: str
     """What was given and what is allowed, as the rest of a sentence that begins with the key's name."""
     example: Any = None
-    """A valid value to suggest, if there is one."""
+    """The value that was meant, or for a missing key any valid one; None if there is none."""
     is_missing: bool = False
     """Whether the key is required, and was not given."""
     has_no_effect: bool = False
     """Whether the key's whole section has no effect in the stack's environment."""
+
+
+def written(value: object) -> str:
+    """A value as one writes it in YAML, on one line."""
+    text = yaml.safe_dump(value, default_flow_style=True, allow_unicode=True, width=float("inf"))
+    return text.removesuffix("...\n").strip()
 
 
 class Fields:
@@ -90,13 +99,13 @@ class Fields:
         instead: Any,
         *,
         example: Any = None,
-        meant: Callable[[str], Any] = lambda _: "",
+        meant: Callable[[Any], Iterable[slips.Meaning]] = lambda _: (),
     ) -> Any:
         """Parse a key's value or default; ``parse`` returns None for what is not ``allowed``.
 
         A key without a default is required. If it is missing or invalid, reading continues with ``instead``.
-        ``meant`` suggests a valid spelling of a refused value. Without one, the fault offers ``example`` or
-        the default.
+        Only a missing key's fault offers ``example``. For a refused value it offers what ``meant`` returns,
+        and never another value: whoever pastes a default gets what they did not ask for.
         """
         if default is None:
             fallback = instead
@@ -107,15 +116,18 @@ class Fields:
         given = self._values.get(key)
         if default is not None and (not is_given or given == default == ""):
             return fallback
-        parsed = parse(given) if is_given else None
-        if parsed is None:
-            problem = phrase(f"is {shown(given) if is_given else 'missing'}. It must be ", allowed)
-            if is_given and (suggestion := meant(str(given))) != "":
-                problem = phrase(problem, f". Write it as {str(suggestion).lower()}")
-            else:
-                suggestion = fallback if example is None else example
-            self._faults.append(Fault((*self._path, key), problem, suggestion, not is_given))
-        return fallback if parsed is None else parsed
+        if is_given and (parsed := parse(given)) is not None:
+            return parsed
+        problem = phrase(f"is {shown(given) if is_given else 'missing'}. It must be ", allowed)
+        if is_given:
+            meanings = [meaning for meaning in meant(given) if meaning.value != ""]
+            meanings = [meaning for meaning in meanings if parse(meaning.value) is not None]
+            ways = ", or as ".join(f"{written(way.value)} {way.condition}".strip() for way in meanings)
+            if 0 < len(ways) <= _LONGEST_ADVICE:
+                problem = phrase(problem, f". Write it as {ways}")
+            example = meanings[0].value if len(meanings) == 1 else None
+        self._faults.append(Fault((*self._path, key), problem, example, not is_given))
+        return fallback
 
     def plain(self, key: str) -> str:
         """Return a required string, number or boolean, spelled as in a properties file."""
@@ -141,8 +153,8 @@ class Fields:
         for key in self._values:
             if key in self._known:
                 continue
-            close = get_close_matches(key[:LONGEST_SHOWN], self._known, n=1)
-            suggestion = phrase("Did you mean ", bare_key(close[0]), "? ") if close else ""
+            close = slips.closest(key, self._known)
+            suggestion = phrase("Did you mean ", bare_key(close), "? ") if close else ""
             valid = join_phrases(", ", map(bare_key, sorted(self._known)))
             problem = phrase("is not known. ", suggestion, "Valid here: ", valid)
             if not self._known:

@@ -241,7 +241,7 @@ KEYS = (  # a table is easier to read than five lines for each key
     Key("ui.host", _HOST_NAME,
         "the host on which the web UI and monitoring run", follows="the first host"),
     Key("ui.memory", size(64), "memory limit of its container", 0, follows="`1g`, of the console `128m`"),
-    Key("ui.otherNames", texts("host names", r"\w[\w.-]*", example="[kafka.example.org]"),
+    Key("ui.otherNames", texts("host names", r"\w[\w.-]*", example="kafka.example.org"),
         "further names under which [the web UI](console.md#host-names) answers"),
     Key("monitoring.enabled", TRUTH, "whether [monitoring](../monitoring.md) runs",
         {"dev": False, "prod": True}),

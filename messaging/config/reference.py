@@ -49,7 +49,6 @@ _TYPES = {
     "integer": "int",
     "boolean": "bool",
     "string": "str",
-    "array": "Sequence[str]",
     "object": "Mapping[str, str | int | float | bool]",
 }
 _SECTIONS = {
@@ -187,8 +186,10 @@ def _type(key: Key, path: tuple[str, ...]) -> str:
     schema = rule.schema["additionalProperties"] if rule.is_named else rule.schema
     if rule.keys:
         kind = _class_name(path)
-    elif "enum" in schema:
-        kind = f"Literal[{', '.join(map(json.dumps, schema['enum']))}]"
+    elif rule.words:
+        kind = f"Literal[{', '.join(map(json.dumps, rule.words))}]"
+    elif "items" in schema:
+        kind = "Sequence[str]"  # which a single string is, too
     elif schema is SECRET.schema or ".".join(path) in _ADDRESSES:
         kind = "Input[str]"
     else:

@@ -4,13 +4,13 @@ import itertools
 import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
-from functools import partial
 from typing import Any
 
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
-from messaging.config.fields import Fields
-from messaging.texts import spellings
+from messaging.config.fields import Fields, written
+from messaging.texts import slips, spellings
 from messaging.texts.phrases import phrase
+from messaging.texts.slips import Meaning
 
 _LARGEST = 2**63 - 1
 
@@ -33,6 +33,13 @@ class ValueRule:
     """Whether it is a mapping of names that the user chooses."""
     example: str = ""
     is_path: bool = False
+    words: tuple[str, ...] = ()
+    """For a choice: its words."""
+    tidy: Callable[[Any], Any] = lambda value: value
+    """Returns a given value in its usual spelling, for code that looks at it without reading it.
+
+    A word gets its own case, and one item becomes a list, in a mapping's keys too. Anything invalid stays.
+    """
 
     @property
     def allowed(self) -> str:
@@ -64,16 +71,32 @@ class Key:
 
 
 def scalar(
-    kind: str, parse: Callable[[Any], Any], schema: Mapping[str, Any], instead: Any, example: str = ""
+    kind: str,
+    parse: Callable[[Any], Any],
+    schema: Mapping[str, Any],
+    instead: Any,
+    example: Any = "",
+    *,
+    spelled: Callable[[Any], Iterable[Any]] = lambda _: (),
 ) -> ValueRule:
-    """A single value; reading continues with ``instead`` if there is neither value nor default."""
+    """A single value; reading continues with ``instead`` if there is neither value nor default.
+
+    ``spelled`` returns what a refused value may stand for. The fault offers the first that is valid.
+    """
 
     def read_key(fields: Fields, key: str, default: Any) -> Any:
-        shown = [example] if example and schema.get("type") == "array" else example or None
-        meant = partial(spellings.for_kafka, key)
-        return fields.value(key, default, parse, rule.allowed, instead, example=shown, meant=meant)
+        def meant(given: Any) -> list[Meaning]:
+            number = spellings.for_kafka(key, str(given))
+            values = [int(number)] if number else spelled(given)
+            return [Meaning(value) for value in values if parse(value) is not None][:1]
 
-    rule = ValueRule(kind, read_key, schema, example=example)
+        return fields.value(
+            key, default, parse, rule.allowed, instead, example=example or instead, meant=meant
+        )
+
+    rule = ValueRule(
+        kind, read_key, schema, example=example if isinstance(example, str) else written(example)
+    )
     return rule
 
 
@@ -81,7 +104,15 @@ def text(kind: str, rule: str = "", *, example: str = "") -> ValueRule:
     """A string that matches a pattern, which ``kind`` describes."""
     pattern = re.compile(rule or r"(?s).*\S.*", re.ASCII)
     schema = {"type": "string", "pattern": f"^({rule})$" if rule else r"\S"}
-    return scalar(kind, lambda value: value if _fits(pattern, value) else None, schema, "", example)
+
+    def parse(value: Any) -> Any:
+        return value if _fits(pattern, value) else None
+
+    def spelled(given: Any) -> list[str]:
+        is_list = rule and isinstance(given, list) and all(_fits(pattern, item) for item in given)
+        return [",".join(given)] if is_list else slips.texts(given)
+
+    return scalar(kind, parse, schema, "", example, spelled=spelled)
 
 
 def path(kind: str, *, example: str) -> ValueRule:
@@ -90,17 +121,29 @@ def path(kind: str, *, example: str) -> ValueRule:
 
 
 def texts(kind: str, rule: str, *, example: str = "") -> ValueRule:
-    """A list of strings without duplicates."""
+    """A list of strings without duplicates, or one string. ``example`` is one item."""
     pattern = re.compile(rule, re.ASCII)
 
+    def tidy(value: Any) -> Any:
+        return [value] if value and isinstance(value, str) else value
+
     def parse(value: Any) -> tuple[str, ...] | None:
-        given = value or []
+        given = tidy(value) or []
         is_valid = isinstance(given, list) and all(_fits(pattern, item) for item in given)
         return tuple(given) if is_valid and len(set(given)) == len(given) else None
 
-    items = {"type": "string", "pattern": f"^({rule})$"}
-    schema = {"type": "array", "items": items, "uniqueItems": True}
-    return scalar(f"a list of {kind}, each once", parse, schema, (), example)
+    def spelled(given: Any) -> list[list[str]]:
+        items = [
+            next((text for text in slips.texts(part) if _fits(pattern, text)), "")
+            for item in (given if isinstance(given, list) else [given])
+            for part in (item.strip("[], ").split(",") if isinstance(item, str) else [item])
+        ]
+        return [[*dict.fromkeys(items)]]
+
+    item = {"type": "string", "pattern": f"^({rule})$"}
+    schema = {**item, "type": ["array", "string"], "items": item, "uniqueItems": True}
+    kind = f"a list of {kind}, each once"
+    return replace(scalar(kind, parse, schema, (), example and [example], spelled=spelled), tidy=tidy)
 
 
 def _fits(pattern: re.Pattern[str], value: object) -> bool:
@@ -108,9 +151,20 @@ def _fits(pattern: re.Pattern[str], value: object) -> bool:
 
 
 def choice(*words: str) -> ValueRule:
-    """One of the given words."""
-    allowed = f"one of {', '.join(words)}"
-    return scalar(allowed, lambda value: value if value in words else None, {"enum": list(words)}, words[0])
+    """One of the given words, in any case."""
+    by_lower_case = {word.lower(): word for word in words}
+
+    def parse(value: Any) -> str | None:
+        return by_lower_case.get(value.lower()) if isinstance(value, str) else None
+
+    def spelled(given: Any) -> list[str]:
+        return [slips.word(str(given), words)] if isinstance(given, str | list) else []
+
+    # Editors complete the first alternative.
+    pattern = spellings.any_case("|".join(words).replace("+", "[+]"))
+    schema = {"anyOf": [{"enum": list(words)}, {"type": "string", "pattern": f"^({pattern})$"}]}
+    rule = scalar(f"one of {', '.join(words)}", parse, schema, words[0], spelled=spelled)
+    return replace(rule, words=words, tidy=lambda value: parse(value) or value)
 
 
 def integer(least: int, most: int = _LARGEST) -> ValueRule:
@@ -121,9 +175,13 @@ def integer(least: int, most: int = _LARGEST) -> ValueRule:
         is_valid = re.fullmatch(r"-?\d{1,19}", digits, re.ASCII) and least <= int(digits) <= most
         return int(digits) if is_valid else None
 
+    def spelled(given: Any) -> list[int]:
+        is_grouped = re.fullmatch(r"[1-9]\d{0,2}([,_ ]\d{3}){1,6}", str(given), re.ASCII)
+        return [int(re.sub(r"\D", "", str(given)))] if is_grouped else []
+
     schema = {"type": "integer", "minimum": least, "maximum": most}
     end = f"to {most}" if most < _LARGEST else "on"
-    return scalar(f"a whole number from {least} {end}", parse, schema, least)
+    return scalar(f"a whole number from {least} {end}", parse, schema, least, spelled=spelled)
 
 
 def _measured(
@@ -131,7 +189,7 @@ def _measured(
     examples: tuple[str, str],
     pattern: str,
     parse: Callable[[str], int | None],
-    meant: Callable[[str], str],
+    meanings: Callable[[str], list[Meaning]],
     *,
     least: int = 1,
 ) -> ValueRule:
@@ -140,13 +198,10 @@ def _measured(
         return amount if amount == FOREVER or (amount or 0) >= least else None
 
     def read_key(fields: Fields, key: str, default: Any) -> Any:
-        def spelled(given: str) -> str:
-            return right if checked(right := meant(given)) else ""
+        def meant(given: Any) -> list[Meaning]:
+            return meanings(str(given))
 
-        # Offer no example in place of an invalid amount: an amount that the user did not mean could
-        # delete data.
-        example = "" if fields.has(key) else examples[0]
-        return fields.value(key, default, checked, rule.allowed, least, example=example, meant=spelled)
+        return fields.value(key, default, checked, rule.allowed, least, example=examples[0], meant=meant)
 
     rule = ValueRule(
         kind, read_key, {"type": "string", "pattern": f"^({pattern})$"}, example=" or ".join(examples)
@@ -162,37 +217,43 @@ def size(least: int = 1) -> ValueRule:
         ("512m", "2g"),
         f"(?!0){spellings.SIZE}",
         spellings.mebibytes,
-        spellings.suggest_size,
+        slips.sizes,
         least=least,
     )
 
 
 _DURATION = f"(?!0){spellings.DURATION}"
-DURATION = _measured("a duration", ("30s", "7d"), _DURATION, spellings.seconds, spellings.suggest_duration)
+DURATION = _measured("a duration", ("30s", "7d"), _DURATION, spellings.seconds, slips.durations)
 """In seconds."""
 FOREVER = -1
+_ENDLESS = ("forever", "infinite", "infinity", "unlimited")
+
+
+def _retentions(given: str) -> list[Meaning]:
+    is_endless = given in ("-1", "-1ms") or slips.word(given, _ENDLESS)
+    return [Meaning("forever")] if is_endless else slips.durations(given)
+
+
 RETENTION = _measured(
     "a duration or `forever`",
     ("30s", "7d"),
-    f"{_DURATION}|forever",
-    lambda text: FOREVER if text == "forever" else spellings.seconds(text),
-    spellings.suggest_duration,
+    f"{_DURATION}|{spellings.any_case('forever')}",
+    lambda text: FOREVER if text.lower() == "forever" else spellings.seconds(text),
+    _retentions,
 )
 """In seconds, or :data:`FOREVER`."""
 
 
-def _read_truth(fields: Fields, key: str, default: Any) -> Any:
-    def parse(value: Any) -> bool | None:
-        return {"true": True, "false": False}.get(str(value).lower())
-
-    def meant(given: str) -> bool | str:
-        words = {"yes": True, "on": True, "1": True, "no": False, "off": False, "0": False}
-        return words.get(given.lower(), "")
-
-    return fields.value(key, default, parse, TRUTH.allowed, False, meant=meant)
-
-
-TRUTH: ValueRule = ValueRule("true or false", _read_truth, {"type": "boolean"})
+_TRUTHS = dict.fromkeys(("true", "yes", "y", "on", "1", "enabled"), True) | dict.fromkeys(
+    ("false", "no", "n", "off", "0", "disabled"), False
+)
+TRUTH = scalar(
+    "true or false",
+    lambda value: {"true": True, "false": False}.get(str(value).lower()),
+    {"type": "boolean"},
+    instead=False,
+    spelled=lambda given: [_TRUTHS.get(slips.word(str(given), ("true", "false")) or str(given).lower())],
+)
 SECRET = ValueRule("a secret", lambda fields, key, _: fields.secret(key), {"type": "string"})
 
 
@@ -205,7 +266,9 @@ def section(*keys: Key, elsewhere: Mapping[str, str] | None = None) -> ValueRule
             below.refuse(name, f"cannot be set here. Use the key {right} instead")
         return read(below, keys)
 
-    return ValueRule("a mapping", read_section, object_schema(keys), keys)
+    return ValueRule(
+        "a mapping", read_section, object_schema(keys), keys, tidy=lambda value: tidied(value, keys)
+    )
 
 
 def mapping_of(rule: ValueRule, names: str = r"(?s).+", allowed: str = "name") -> ValueRule:
@@ -218,12 +281,18 @@ def mapping_of(rule: ValueRule, names: str = r"(?s).+", allowed: str = "name") -
                 below.fault(name, f"{INVALID_NAME} {allowed}")
         return {name: rule.read(below, name, None) for name in below.names()}
 
+    def tidy(value: Any) -> Any:
+        return (
+            {name: rule.tidy(entry) for name, entry in value.items()} if isinstance(value, Mapping) else value
+        )
+
     schema = {
         "type": "object",
         "propertyNames": {"pattern": f"^({names})$"},
         "additionalProperties": rule.schema,
     }
-    return ValueRule(f"a mapping by {allowed.partition('. ')[0]}", read_all, schema, rule.keys, is_named=True)
+    kind = f"a mapping by {allowed.partition('. ')[0]}"
+    return ValueRule(kind, read_all, schema, rule.keys, is_named=True, tidy=tidy)
 
 
 def nested(keys: Iterable[Key]) -> tuple[Key, ...]:
@@ -247,6 +316,14 @@ def read(fields: Fields, keys: Iterable[Key]) -> dict[str, Any]:
     }
     fields.done()
     return values
+
+
+def tidied(values: Any, keys: Iterable[Key]) -> Any:
+    """Return a mapping with its values in their usual spelling, as :attr:`ValueRule.tidy` does."""
+    if not isinstance(values, Mapping):
+        return values
+    rules = {key.path: key.rule for key in keys}
+    return {name: rules[name].tidy(value) if name in rules else value for name, value in values.items()}
 
 
 def object_schema(keys: Iterable[Key]) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from messaging.config import keys, rules
 from messaging.conventions import recovered
 from messaging.conventions.naming import Owner
 from messaging.conventions.recovered import Recovered
@@ -48,7 +49,8 @@ class StackFiles:
     @cached_property
     def _file_config(self) -> Mapping[str, Any]:
         """The configuration by keys without prefix; only the project's if the stack has no file."""
-        return configuration(self._project, read_mapping(self.file) if self.file.exists() else {})
+        values = configuration(self._project, read_mapping(self.file) if self.file.exists() else {})
+        return mapping(rules.tidied(values, keys.TREE))
 
     @property
     def overrides(self) -> Mapping[str, Any]:

@@ -11,17 +11,23 @@ DURATION_SECONDS = {"s": 1, "m": 60, "h": 3_600, "d": 86_400}
 SIZE_MIB = {"m": 1, "g": 1024}
 """The units in which sizes are written."""
 
+
+def any_case(pattern: str) -> str:
+    """Make a pattern match letters in either case. JSON Schema has no flag for that."""
+    return re.sub("[A-Za-z]", lambda letter: f"[{letter[0].upper()}{letter[0].lower()}]", pattern)
+
+
 _DAY = DURATION_SECONDS["d"]
 # There is no `M`: some tools read it as months, others as minutes.
 _DURATION_UNITS = {
-    "[Ss](?:ec(?:ond)?s?)?": 1,
-    "m|[Mm]in(?:ute)?s?": 60,
-    "[Hh](?:(?:ou)?rs?)?": 3_600,
-    "[Dd](?:ays?)?": _DAY,
-    "[Ww](?:eeks?)?": 7 * _DAY,
+    any_case("s(?:ec(?:ond)?s?)?"): 1,
+    "m|" + any_case("min(?:ute)?s?"): 60,
+    any_case("h(?:(?:ou)?rs?)?"): 3_600,
+    any_case("d(?:ays?)?"): _DAY,
+    any_case("w(?:eeks?)?"): 7 * _DAY,
 }
-_SIZE_UNITS = {"[Mm]i?[Bb]?": 1, "[Gg]i?[Bb]?": 1024}
-_INEXACT_UNITS = {"M|[Mm]o(?:nths?)?": 31 * _DAY, "[Yy](?:(?:ea)?rs?)?": 366 * _DAY}
+_SIZE_UNITS = {any_case("mi?b?"): 1, any_case("gi?b?"): 1024}
+_INEXACT_UNITS = {"M|" + any_case("mo(?:nths?)?"): 31 * _DAY, any_case("y(?:(?:ea)?rs?)?"): 366 * _DAY}
 """Months and years are refused. The suggestion uses the longest duration that each can mean."""
 
 
@@ -58,12 +64,14 @@ def mebibytes(text: str) -> int | None:
 
 def suggest_duration(text: str) -> str:
     """Suggest a valid spelling of a duration such as ``1.5h`` or ``6 months``; empty if there is none."""
+    if re.search("[0-9] ?[HhSs]", text):
+        text = re.sub(r"M(?![A-Za-z])", "m", text)  # beside hours or seconds, it is no month
     return format_amount(_amount(text.strip(), _DURATION_UNITS | _INEXACT_UNITS) or 0, DURATION_SECONDS)
 
 
 def suggest_size(text: str) -> str:
     """Suggest a valid spelling of a size such as ``1.5g``; empty if there is none."""
-    return format_amount(_amount(text.strip(), _SIZE_UNITS | {"[Tt]i?[Bb]?": 1024 * 1024}) or 0, SIZE_MIB)
+    return format_amount(_amount(text.strip(), _SIZE_UNITS | {any_case("ti?b?"): 2**20}) or 0, SIZE_MIB)
 
 
 def for_kafka(setting: str, text: str) -> str:

@@ -2,13 +2,28 @@
 
 from typing import TYPE_CHECKING, Any
 
+import jsonschema
 import pytest
 
 from messaging.config.fields import Fault, Fields
-from messaging.config.rules import DURATION, TRUTH, integer, size, text
+from messaging.config.rules import (
+    DURATION,
+    RETENTION,
+    TRUTH,
+    Key,
+    choice,
+    integer,
+    section,
+    size,
+    text,
+    texts,
+)
 
 if TYPE_CHECKING:
     from messaging.config.rules import ValueRule
+
+PROFILE = choice("none", "tls", "tls+scram", "mtls")
+NAMES = texts("names", "[a-z]+", example="ada")
 
 
 def read(rule: ValueRule, values: dict[str, Any], default: Any = None) -> tuple[Any, list[str]]:
@@ -58,12 +73,28 @@ def test_invalid_integer_is_refused_with_the_allowed_range(value: object) -> Non
     ("rule", "default", "given", "right"),
     [
         (DURATION, "14d", "1.5h", "90m"),
-        (DURATION, "14d", "6M", "186d"),
+        (DURATION, "14d", "6M", None),
+        (DURATION, "14d", "1H30M", "90m"),
+        (DURATION, "14d", 604800000, "7d"),
+        (DURATION, "14d", "604800000ms", "7d"),
+        (DURATION, "14d", 2592000, "30d"),
+        (DURATION, "14d", "1500ms", None),
+        (DURATION, "14d", "PT30M", "30m"),
+        (RETENTION, "14d", -1, "forever"),
+        (size(), "1g", 536870912, "512m"),
+        (PROFILE, "none", "tsl", "tls"),
+        (PROFILE, "none", "scram+tls", "tls+scram"),
+        (PROFILE, "none", "tls+sasl", None),
+        (PROFILE, "none", "ntls", None),
+        (integer(1, 9), 3, 10, None),
+        (text("a word", "[a-z]+", example="ada"), "", "a b", None),
+        (NAMES, "", "bo, Cy", ["bo", "cy"]),
+        (NAMES, "", ["bo", "c y"], None),
         (DURATION, "14d", "6 months", "186d"),
-        (DURATION, "14d", 30, ""),
-        (DURATION, "14d", "forever", ""),
+        (DURATION, "14d", 30, None),
+        (DURATION, "14d", "forever", None),
         (size(), "512m", "1.5G", "1536m"),
-        (size(128), "512m", "64m", ""),
+        (size(128), "512m", "64m", None),
         (TRUTH, False, "yes", True),
         (TRUTH, True, "off", False),
     ],
@@ -74,3 +105,35 @@ def test_fault_suggests_a_valid_spelling_of_the_same_value_or_nothing(rule, defa
     rule.read(Fields({"key": given}, faults), "key", default)
 
     assert [fault.example for fault in faults] == [right]
+
+
+def test_a_capital_m_is_offered_as_minutes_and_as_months() -> None:
+    _, (problem,) = read(DURATION, {"key": "7M"})
+
+    assert problem.endswith("Write it as 7m for minutes, or as 217d for months")
+
+
+@pytest.mark.parametrize(
+    ("rule", "given", "value"),
+    [
+        (PROFILE, "TLS+Scram", "tls+scram"),
+        (RETENTION, "Forever", -1),
+        (RETENTION, "7 DAYS", 604_800),
+        (size(), "2GIB", 2048),
+        (NAMES, "bo", ("bo",)),
+    ],
+)
+def test_reader_and_editor_take_another_case_and_one_item_for_a_list(rule, given, value):
+    assert read(rule, {"key": given}) == (value, [])
+    assert jsonschema.Draft7Validator(rule.schema).is_valid(given)
+    assert not jsonschema.Draft7Validator(rule.schema).is_valid(f"{given}?")
+
+
+def test_the_example_of_a_list_is_written_as_a_list() -> None:
+    assert texts("files", ".+", example="**/*.yaml").allowed.endswith("such as ['**/*.yaml']")
+
+
+def test_tidy_respells_what_is_taken_and_keeps_the_rest() -> None:
+    rule = section(Key("a", PROFILE, ""), Key("b", NAMES, ""), Key("c", PROFILE, ""))
+
+    assert rule.tidy({"a": "TLS", "b": "x", "c": "X", "d": 1}) == {"a": "tls", "b": ["x"], "c": "X", "d": 1}

@@ -131,13 +131,17 @@ def test_faults_of_all_files_are_reported_at_once(load: Load) -> None:
     assert ".site.yaml has 1 fault" in message
 
 
-def test_example_in_the_message_is_a_valid_configuration(load: Load) -> None:
-    wrong = {"environment": "prod", "portOffset": "y", "cluster": {"heap": "z", "brokers": 0, "quorum": 50}}
+def test_example_in_the_message_has_only_what_was_meant(load: Load) -> None:
+    wrong = {
+        "environment": "prod",
+        "portOffset": "1,000",
+        "cluster": {"heap": "1.5g", "brokers": 0, "quorum": 50},
+    }
 
     message = refusal(load, **wrong)
 
     example = yaml.safe_load(message.partition("For instance, in Pulumi.dev.yaml:\n")[2])["config"]
-    assert set(example) == {"messaging:portOffset", "messaging:cluster"}
+    assert example == {"messaging:portOffset": 1000, "messaging:cluster": {"heap": "1536m"}}
     load(environment="prod", **{key.removeprefix("messaging:"): value for key, value in example.items()})
 
 

@@ -148,7 +148,7 @@ def test_second_quota_of_a_client_is_refused(folder: Path) -> None:
         (["readings"], "deleted has readings, which is still among the streams"),
         (["a", "a"], "deleted is ['a', 'a']"),
         (["A B"], "deleted is ['A B']"),
-        ("a", "deleted is 'a'. It must be a list"),
+        (7, "deleted is 7. It must be a list"),
     ],
 )
 def test_invalid_deleted_list_is_refused(folder: Path, deleted: object, words: str) -> None:

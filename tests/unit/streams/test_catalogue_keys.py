@@ -1,10 +1,10 @@
 """The catalogue's model: one source for the reader, for editors and for the documentation."""
 
 import json
-import re
 from pathlib import Path
 from typing import Any
 
+import jsonschema
 import yaml
 
 from messaging.streams import catalogue_editor, catalogue_keys
@@ -20,36 +20,7 @@ def test_committed_json_schema_matches_the_keys() -> None:
 
 
 def allows(schema: dict[str, Any], value: Any) -> bool:
-    """Validates like an editor, for the JSON Schema keywords that the model uses."""
-    if "enum" in schema:
-        return value in schema["enum"]
-    kinds = schema["type"] if isinstance(schema["type"], list) else [schema["type"]]
-    by_kind: dict[str, Any] = {
-        "object": dict,
-        "array": list,
-        "string": str,
-        "integer": int,
-        "number": (int, float),
-    }
-    if not any(isinstance(value, by_kind[kind]) for kind in kinds):
-        return False
-    if isinstance(value, dict):
-        known = schema.get("properties", {})
-        others = schema.get("additionalProperties", True)
-        return (
-            set(schema.get("required", ())) <= set(value)
-            and all(re.search(schema["propertyNames"]["pattern"], key) for key in value)
-            if "propertyNames" in schema
-            else set(schema.get("required", ())) <= set(value)
-        ) and all(
-            allows(known[key], member) if key in known else (others and allows(others, member))
-            for key, member in value.items()
-        )
-    if isinstance(value, list):
-        return all(allows(schema["items"], member) for member in value)
-    if isinstance(value, int) and "minimum" in schema:
-        return bool(schema["minimum"] <= value <= schema["maximum"])
-    return bool(re.search(schema["pattern"], str(value)))
+    return bool(jsonschema.Draft7Validator(schema).is_valid(value))
 
 
 def test_json_schema_accepts_the_projects_catalogue_and_rejects_invalid_entries() -> None:

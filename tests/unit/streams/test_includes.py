@@ -76,7 +76,7 @@ def test_a_file_that_is_not_read_is_named_beside_the_faults_that_it_causes(folde
 
 @pytest.mark.parametrize(
     "include",
-    ["a.yaml", ["../a.yaml"], ["x/../../a.yaml"], ["/a.yaml"], ["x\\a.yaml"], ["A.yaml"], ["b.yaml"], [7]],
+    ["../a.yaml", ["../a.yaml"], ["x/../../a.yaml"], ["/a.yaml"], ["x\\a.yaml"], ["A.yaml"], ["b.yaml"], [7]],
 )
 def test_an_include_outside_of_the_folder_or_without_its_file_is_refused(folder, include):
     save(folder, {"streams.yaml": ROOT | {"include": include}, "a.yaml": "", "../a.yaml": ""})

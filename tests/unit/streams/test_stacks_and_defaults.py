@@ -57,7 +57,7 @@ def test_an_entry_for_some_stacks_needs_only_their_sizes(folder):
         (ENTRY | {"deadLetters": {"retention": {"prdo": "90d"}}}, {}, "prdo"),
         (ENTRY | {"stacks": ["dev", "prdo"]}, {}, "prdo"),
         (ENTRY | {"stacks": []}, {}, "stacks"),
-        (ENTRY | {"stacks": "dev"}, {}, "stacks"),
+        (ENTRY | {"stacks": 7}, {}, "stacks"),
         (ENTRY, {"defaults": {"environments": {"prdo": {}}}}, "prdo"),
         (ENTRY, {"defaults": {"purpose": "All."}}, "defaults.purpose"),
         (ENTRY, {"defaults": [1]}, "defaults"),
