@@ -3,6 +3,7 @@
 The result is an :class:`Access`: the addresses of a cluster and its registry, with the logins.
 """
 
+import logging
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -22,6 +23,8 @@ from messaging.security.credentials import MECHANISMS, Account, Credentials, Pas
 from messaging.security.secret_variables import settings_in
 from messaging.texts.text import read_bytes, text_of
 
+log = logging.getLogger(__name__)
+
 CONNECTION = (
     *("bootstrap.servers", "security.protocol", "sasl.mechanism", "sasl.username", "sasl.password"),
     *("ssl.ca.pem", "ssl.certificate.pem", "ssl.key.pem"),
@@ -30,8 +33,7 @@ CONNECTION = (
 )
 """The settings that the platform's own clients also read from the environment."""
 PROTOCOLS = ("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")
-REGISTRY = "schema.registry."
-"""The prefix of the registry's settings."""
+REGISTRY = setting_names.REGISTRY
 
 _SECRET = re.compile(r"password|secret|jaas|user\.info|key\.pem|keystore\.key|auth\.token")
 _ALIASES = {
@@ -87,12 +89,15 @@ def parse(text: str, file: str = "the file") -> dict[str, str]:
     # Kafka's clients ignore blanks around a value.
     given = {entry.name: entry.value.strip() for entry in entries}
     settings = canonical(given)
-    names = {*given, *settings, *(alias for alias, name in _ALIASES.items() if name in settings)}
-    faults = setting_names.ignored(entries, _READ, names) | faults
+    by_alias = {alias: settings[name] for alias, name in _ALIASES.items() if name in settings}
+    misnamed, warnings = setting_names.ignored(entries, _READ, given | settings | by_alias)
+    faults = misnamed | faults
     if faults:
         lines = [f"line {number} of {file} {fault}" for number, fault in sorted(faults.items())]
         more = [f"and {len(lines) - _SHOWN_FAULTS} more lines"] if len(lines) > _SHOWN_FAULTS else []
         raise ClientSettingsError("\n".join(lines[:_SHOWN_FAULTS] + more))
+    for number, warning in warnings.items():
+        log.warning("line %d of %s %s", number, file, warning)
     return settings
 
 
@@ -112,6 +117,11 @@ def options(texts: Sequence[str]) -> dict[str, str]:
         f"{name} is not a connection setting. There are: {known}"
         for name in named
         if name not in CONNECTION and not name.startswith(REGISTRY) and not _SECRET.search(name)
+    ]
+    faults += [
+        f"{name} is not a setting of the registry's client. Its address is {REGISTRY}url"
+        for name in named
+        if name.startswith(REGISTRY) and name not in _READ and not setting_names.is_known(name)
     ]
     if faults:
         raise ClientSettingsError("\n".join(faults))

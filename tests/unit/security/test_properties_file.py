@@ -1,12 +1,13 @@
 """No line of a file for --client-config is lost: it is read as Java or kcat reads it, or refused."""
 
 import random
+import re
 import subprocess
 
 import pytest
 
 from messaging.security import properties_file
-from messaging.security.client_settings import ClientSettingsError, parse
+from messaging.security.client_settings import CONNECTION, ClientSettingsError, options, parse
 from tests.support import harness
 
 SECURED = {"bootstrap.servers": "a:1,b:2", "security.protocol": "SSL"}
@@ -61,6 +62,9 @@ def test_backslashes_stay_in_kcats_form():
         "Security.Protocol=SSL",
         "secuirty.protcol=SASL_SSL",
         "sasl.pasword=SECRET",
+        "SASL_USERNAME=SECRET",
+        "kafka.schema.registry.url=SECRET",
+        "ssl.ca.pme=SECRET",
         "ssl=true",
         '"security.protocol": "SSL",',
         "security:\n",
@@ -91,6 +95,52 @@ def test_stray_backslash_does_not_swallow_the_protocol():
 )
 def test_settings_that_no_command_needs_are_accepted(line):
     assert parse(f"bootstrap.servers=a:1,b:2\nsecurity.protocol=SSL\n{line}").items() >= SECURED.items()
+
+
+@pytest.mark.parametrize(
+    "prefix", ["", "schema.registry.", "producer.", "main.consumer.", "value.converter.schema.registry."]
+)
+def test_no_real_setting_counts_as_a_typo(prefix):
+    names = (harness.ROOT / "messaging/security/known_settings.txt").read_text().split()
+    assert {"basic.auth.credentials.source", "share.acknowledgement.mode", "plugin.path"} <= {*names}
+
+    for name in names:
+        parse(f"{prefix}{name}=SSL")
+
+
+def test_typo_of_a_setting_that_no_command_needs_is_not_corrected_to_another_setting():
+    assert parse("bootstrap.servers=a:1\nschema.registry.basic.auth.credential.source=USER_INFO")
+
+
+@pytest.mark.parametrize("name", [*CONNECTION, "schema.registry.url", "schema.registry.basic.auth.user.info"])
+def test_advice_for_a_slip_names_the_meant_setting(name):
+    slips = [name.title(), name.upper().replace(".", "_"), f"kafka.{name}", name[:-1], name[:-1] + "x"]
+    for slip in slips:
+        with pytest.raises(ClientSettingsError, match=f"write it as {re.escape(name)}="):
+            parse(f"{slip}=value")
+
+
+@pytest.mark.parametrize(
+    ("lines", "named"),
+    [
+        ("producer.security.protocol=SSL", "security.protocol"),
+        ("value.converter.schema.registry.url=http://a", "schema.registry.url"),
+        ("url=http://a", "schema.registry.url"),
+        ("Bootstrap.Servers=b:1", "bootstrap.servers"),
+        ("Bootstrap.Servers=a:1", None),
+        ("producer.bootstrap.servers=b:1\nproducer.acks=all", None),
+    ],
+)
+def test_setting_of_the_connection_that_commands_do_not_use_gets_a_warning(lines, named, caplog):
+    assert parse(f"bootstrap.servers=a:1\n{lines}")["bootstrap.servers"] == "a:1"
+
+    assert [named in message for message in caplog.messages] == ([True] if named else [])
+
+
+def test_misspelled_option_for_the_registry_is_refused():
+    assert options(["schema.registry.basic.auth.credentials.source=URL"])
+    with pytest.raises(ClientSettingsError, match=r"schema\.registry\.ulr"):
+        options(["schema.registry.ulr=http://a"])
 
 
 @harness.needs("java", "javac")
