@@ -175,6 +175,7 @@ def promises(settings: Settings) -> topics.TopicConstraints:
     """Returns the cluster's defaults and limits for topics."""
     deployment = settings.deployment
     largest = settings.cluster.kafka_settings.get("message.max.bytes", model.LARGEST_BYTES)
+    tiered_storage = settings.cluster.kafka_settings.get("remote.log.storage.system.enable", "")
     return topics.TopicConstraints(
         brokers=deployment.brokers,
         replication_factor=deployment.replication_factor,
@@ -182,4 +183,5 @@ def promises(settings: Settings) -> topics.TopicConstraints:
         is_durable=deployment.durable,
         largest_bytes=int(float(largest)),
         defaults=age_limit.of_brokers(settings.cluster.kafka_settings),
+        lacks_tiered_storage=tiered_storage.lower() != "true",
     )

@@ -12,7 +12,7 @@ from typing import Any
 from messaging import languages
 from messaging.streams import schema_paths
 from messaging.streams.catalogue import CatalogueReader
-from messaging.streams.catalogue_keys import ENVIRONMENTS, STRING_KEY
+from messaging.streams.catalogue_keys import ENVIRONMENTS, STRING_KEY, is_unset
 from messaging.streams.catalogue_names import name_faults
 from messaging.streams.model import Catalogue
 from messaging.texts.phrases import for_stream, snake_case
@@ -40,7 +40,7 @@ _STREAM_ARGUMENTS = (
 ARGUMENTS = ("platform", "name", *_SIZE, *_TOPIC_ARGUMENTS, *_STREAM_ARGUMENTS)
 _INSTEAD = {
     "access": "Give an application its rights with Client",
-    "environments": f"Give {', '.join(_SIZE)} for the platform's environment",
+    "environments": f"Give {', '.join(_SIZE)} and settings for the platform's environment",
 }
 _SNAKE_CASE = {"keyCompatibility": "key_compatibility", "deadLetters": "dead_letters"} | {
     key: argument for argument, key in _SIZE.items()
@@ -227,9 +227,12 @@ def _topic_entry(args: Mapping[str, Any]) -> dict[str, Any]:
     entry = {key: args[key] for key in _TOPIC_ARGUMENTS if key in args}
     if isinstance(entry.get("inherit"), tuple):
         entry["inherit"] = list(entry["inherit"])
+    if isinstance(settings := entry.get("settings"), Mapping):
+        stated = ((name, value) for name, value in settings.items() if value is not None)
+        entry["settings"] = {name: value for name, value in stated if not is_unset(value)}
     size: dict[str, Any] = {"partitions": DEFAULT_PARTITIONS}
     if not any(
-        isinstance(names := entry.get(key), Mapping | list) and "retention.ms" in names
+        isinstance(names := entry.get(key), Mapping | list | str) and "retention.ms" in names
         for key in ("settings", "inherit")
     ):
         size["retention"] = DEFAULT_RETENTION

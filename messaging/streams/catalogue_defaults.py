@@ -4,12 +4,21 @@ What an entry says always wins over the defaults. Within each of the two, a stac
 environment's. Anything malformed is passed on as it is, so that the rules of the keys refuse it.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from messaging.config.fields import Fault, Fields
-from messaging.streams.catalogue_keys import DEFAULTS, ENVIRONMENTS, NO_QUEUE, ONLY_STACKS, STREAM_DEFAULTS
+from messaging.config.rules import tidied
+from messaging.streams.catalogue_keys import (
+    CATALOGUE,
+    DEFAULTS,
+    ENVIRONMENTS,
+    NO_QUEUE,
+    ONLY_STACKS,
+    STREAM_DEFAULTS,
+    is_unset,
+)
 
 Keys = tuple[str, ...]
 _Layer = tuple[Keys, Any]
@@ -17,6 +26,7 @@ _Layer = tuple[Keys, Any]
 _SIZES = ("environments",)
 _QUEUES = ("deadLetters", "queues")
 _QUEUE_RETENTION = ("deadLetters", "retention")
+_RETENTION_MS = "retention.ms"
 _DECLARE = "To add a stack, name it with its environment under `stacks` at the top of streams.yaml"
 
 
@@ -38,7 +48,7 @@ def complete(document: Any) -> Completed:
     """Returns the document with complete entries; it does not change the given one."""
     if not isinstance(document, Mapping):
         return Completed(document)
-    return _Completer(document).run()
+    return _Completer(tidied(document, CATALOGUE)).run()
 
 
 class _Completer:
@@ -90,21 +100,19 @@ class _Completer:
         inherited = own["inherit"] if isinstance(own.get("inherit"), list) else []
         has_retention = any("retention" in _mapping(size) for size in _mapping(_below(own, _SIZES)).values())
         if "settings" in defaults:
-            unwanted = [*inherited, "retention.ms"] if has_retention else inherited
-            settings = _mapping(defaults["settings"]).items()
-            defaults["settings"] = {name: value for name, value in settings if name not in unwanted}
-        if (_below(own, _QUEUES) or _below(defaults, _QUEUES)) == NO_QUEUE:
-            dead_letters = _mapping(defaults.get("deadLetters")).items()
-            if dead_letters:
-                defaults["deadLetters"] = {key: value for key, value in dead_letters if key != "retention"}
+            unwanted = [*inherited, _RETENTION_MS] if has_retention else inherited
+            defaults["settings"] = _without(defaults["settings"], unwanted)
+        if (_below(own, _QUEUES) or _below(defaults, _QUEUES)) == NO_QUEUE and "deadLetters" in defaults:
+            defaults["deadLetters"] = _without(defaults["deadLetters"], ["retention"])
         # The entry has chosen its retention in another way, or leaves a value to the cluster.
-        overruled = {"minInsyncReplicas"} if "min.insync.replicas" in inherited else set()
-        if "retention.ms" in (*inherited, *_mapping(own.get("settings"))):
-            overruled.add("retention")
-        if overruled:
+        overruled = ["minInsyncReplicas"] if "min.insync.replicas" in inherited else []
+        if _RETENTION_MS in inherited or _has_retention_setting(own):
+            overruled.append("retention")
+        if isinstance(defaults.get("environments"), Mapping):
+            chosen = [*inherited, *_mapping(own.get("settings"))]
             defaults["environments"] = {
-                name: {key: value for key, value in _mapping(size).items() if key not in overruled}
-                for name, size in _mapping(defaults.get("environments")).items()
+                name: _without(size, overruled) | {"settings": _without(_below(size, ("settings",)), chosen)}
+                for name, size in _mapping(defaults["environments"]).items()
             }
         return defaults
 
@@ -133,7 +141,7 @@ class _Completer:
                 if name in by_name
             ]
             if written:
-                values[stack] = self._merged((*at, *keys, stack), written)
+                values[stack] = self._merged((*at, *keys, stack), _with_one_retention(written))
             if stack != environment and all(origin[-1] != stack for origin, _ in written):
                 self._result.fallbacks[*at, *keys, stack] = (*at, *keys, environment)
         return values
@@ -167,6 +175,30 @@ class _Completer:
             fields.has(name)
         fields.done()
         return [Fault(fault.path, f"{fault.problem}. {_DECLARE}") for fault in faults]
+
+
+def _with_one_retention(layers: list[_Layer]) -> list[_Layer]:
+    """Of the key `retention` and the setting retention.ms, keeps what the last size with either has."""
+    kept: list[_Layer] = []
+    has_retention = False
+    for origin, size in reversed(layers):
+        rest = size
+        if has_retention and isinstance(size, Mapping):
+            rest = _without(size, ["retention"])
+            if _has_retention_setting(size):
+                rest["settings"] = _without(size["settings"], [_RETENTION_MS])
+        has_retention |= "retention" in _mapping(size) or _has_retention_setting(size)
+        kept.insert(0, (origin, rest))
+    return kept
+
+
+def _has_retention_setting(entry_or_size: object) -> bool:
+    settings = _mapping(_below(entry_or_size, ("settings",)))
+    return _RETENTION_MS in settings and not is_unset(settings[_RETENTION_MS])
+
+
+def _without(value: object, keys: Collection[str]) -> dict[str, Any]:
+    return {key: member for key, member in _mapping(value).items() if key not in keys}
 
 
 def _mapping(value: object) -> dict[str, Any]:

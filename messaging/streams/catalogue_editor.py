@@ -9,7 +9,7 @@ from collections.abc import Collection
 from typing import Any
 
 from messaging.config.rules import object_schema
-from messaging.streams.catalogue_keys import CATALOGUE, ENVIRONMENTS
+from messaging.streams.catalogue_keys import CATALOGUE, ENVIRONMENTS, FOR_ANCHORS, SETTINGS
 
 
 def json_schema(stacks: Collection[str] = (), defaults: Collection[str] = ()) -> dict[str, Any]:
@@ -20,6 +20,9 @@ def json_schema(stacks: Collection[str] = (), defaults: Collection[str] = ()) ->
     entries = [top[key]["additionalProperties"] for key in ("streams", "topics")]
     for entry in (*entries, top["defaults"]):
         keys = entry["properties"]
+        for owner in (keys, keys["environments"]["additionalProperties"]["properties"]):
+            described = {"description": owner["settings"]["description"]}
+            owner["settings"] = described | {"allOf": [{"$ref": "#/definitions/settings"}]}
         _name_stacks(keys["environments"], names)
         if "deadLetters" in keys:
             _name_stacks(keys["deadLetters"]["properties"]["retention"], names)
@@ -35,6 +38,8 @@ def json_schema(stacks: Collection[str] = (), defaults: Collection[str] = ()) ->
         "title": "Stream catalogue",
         "description": "The streams of the platform: topics, dead letters, schemas. See docs/streams.md.",
         **schema,
+        "patternProperties": {f"^{FOR_ANCHORS}": {"description": "Holds YAML anchors, and has no effect."}},
+        "definitions": {"settings": SETTINGS.schema},
     }
 
 

@@ -8,7 +8,7 @@ from messaging import languages
 from messaging.config.rules import FOREVER, RETENTION
 from messaging.registry.subject import Subject
 from messaging.streams import mqtt
-from messaging.streams.catalogue_keys import ALL_QUEUES, GENERAL_QUEUE, NO_QUEUE, STRING_KEY
+from messaging.streams.catalogue_keys import ALL_QUEUES, GENERAL_QUEUE, NO_QUEUE, STRING_KEY, UNSET
 from messaging.streams.catalogue_schemas import SchemaReader
 from messaging.streams.dead_letters import DeadLetterClass
 from messaging.streams.model import Quota, StreamEntry, StreamSize
@@ -54,7 +54,7 @@ class EntryReader(SchemaReader):
                 for name in entry["environments"]
                 if (*at, "environments", name) not in self._unused_sizes
             },
-            "settings": {name: _as_kafka(value) for name, value in entry["settings"].items() if value != ""},
+            "settings": {name: value for name, value in _settings(entry).items() if value is not None},
             "inherited": frozenset(entry["inherit"]),
             "quotas": tuple(quotas),
             **entry["access"],
@@ -91,18 +91,22 @@ class EntryReader(SchemaReader):
         values = entry["environments"][environment]
         dead_letters = entry.get("deadLetters")
         retention_ms = _milliseconds(values["retention"])
-        setting_ms = entry["settings"]["retention.ms"]
-        key_path = (*at, "environments", environment, "retention")
-        if setting_ms != "" and retention_ms is not None:
+        settings = _settings(values)
+        setting = (_settings(entry) | settings).get("retention.ms")
+        setting_ms = int(setting) if setting else None
+        size_path = (*at, "environments", environment)
+        key_path = (*size_path, "retention")
+        paths = (key_path, *((*parent, "settings", "retention.ms") for parent in (at, size_path)))
+        if setting_ms is not None and retention_ms is not None:
             self._fault(key_path, "is overruled by settings.retention.ms. Remove one of them")
         elif (
-            setting_ms == ""
+            setting_ms is None
             and retention_ms is None
             and "retention.ms" not in entry["inherit"]
-            and self._invalid_paths.isdisjoint((key_path, (*at, "settings", "retention.ms")))
+            and self._invalid_paths.isdisjoint(paths)
         ):
             self._fault(key_path, f"is missing. It must be {RETENTION.allowed}")
-        topic_ms = setting_ms if setting_ms != "" and entry["cleanup"] != "compact" else retention_ms
+        topic_ms = setting_ms if setting_ms is not None and entry["cleanup"] != "compact" else retention_ms
         queue_path = (*at, "deadLetters", "retention", environment)
         is_valid = dead_letters and queue_path not in self._invalid_paths
         queue_seconds = entry["deadLetters"]["retention"].get(environment, 0) if is_valid else 0
@@ -118,7 +122,7 @@ class EntryReader(SchemaReader):
         needed = values["minInsyncReplicas"]
         if replicas and needed > replicas:
             problem = f"is {needed}, and there are {replicas} replicas: it must not be more"
-            self._fault((*at, "environments", environment, "minInsyncReplicas"), problem)
+            self._fault((*size_path, "minInsyncReplicas"), problem)
         return StreamSize(
             partitions=values["partitions"],
             retention_ms=retention_ms,
@@ -126,11 +130,18 @@ class EntryReader(SchemaReader):
             replicas=replicas or None,
             min_insync_replicas=needed or None,
             dead_letter_partitions=(dead_letters and dead_letters["partitions"]) or None,
+            settings=settings,
         )
 
 
 def _milliseconds(seconds: int) -> int | None:
     return FOREVER if seconds == FOREVER else seconds * 1000 or None
+
+
+def _settings(values: Mapping[str, Any]) -> dict[str, str | None]:
+    """The settings that an entry or one of its sizes states; None for those that it leaves out."""
+    stated = ((name, value) for name, value in values["settings"].items() if value != "")
+    return {name: None if value == UNSET else _as_kafka(value) for name, value in stated}
 
 
 def _as_kafka(value: object) -> str:

@@ -10,10 +10,12 @@ from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
+from messaging.config.fields import Fields
 from messaging.config.rules import (
     RETENTION,
     TRUTH,
     Key,
+    ValueRule,
     choice,
     integer,
     mapping_of,
@@ -38,6 +40,10 @@ STRING_KEY = "string"
 ALL_QUEUES = "all"
 GENERAL_QUEUE = "general"
 NO_QUEUE = "none"
+FOR_ANCHORS = "x-"
+"""How a top-level key begins that only holds YAML anchors, as in a Compose file."""
+UNSET = "unset"
+"""In place of a setting's value: the topic is as if no entry and no default had the setting."""
 
 
 def _ratio(value: Any) -> str | None:
@@ -60,6 +66,20 @@ def _json(value: Any) -> Any:
         return json.loads(json.dumps(value, allow_nan=False, ensure_ascii=False).encode())
     except (TypeError, ValueError, RecursionError):
         return None
+
+
+def is_unset(value: object) -> bool:
+    """Whether a setting's value leaves the setting out."""
+    return str(value).lower() == UNSET
+
+
+def _or_unset(rule: ValueRule) -> ValueRule:
+    def read_setting(fields: Fields, key: str, default: Any) -> Any:
+        if not fields.has(key):
+            return default
+        return UNSET if fields.value(key, None, is_unset, UNSET, False) else rule.read(fields, key, default)
+
+    return replace(rule, read=read_setting, schema={"anyOf": [rule.schema, {"const": UNSET}]})
 
 
 _CONSTANT = scalar("text, a number, true, false, a list or a mapping; put a date in quotes", _json, {}, None)
@@ -121,6 +141,11 @@ OWNER_HINT = "a team's name of a-z, 0-9 and -, beginning with a letter"
 _OWNER = Key("owner", text(OWNER_HINT, OWNER_RULE, example="telemetry"), "the team to ask", None)
 
 # fmt: off
+SETTINGS = section(
+    *(Key(name, _or_unset(rule), "Kafka's topic setting") for name, rule in _SETTINGS.items()),
+    elsewhere={"cleanup.policy": "cleanup",
+               "min.insync.replicas": "environments.*.minInsyncReplicas (in a Stream: min_insync_replicas)"},
+)
 _SIZE = section(  # a table is easier to read than one call over five lines for each key
     Key("partitions", integer(1, 1000), "number of partitions, which can only grow", None),
     Key("retention", RETENTION, "how long messages are kept; no effect with `cleanup: compact`", 0,
@@ -129,6 +154,7 @@ _SIZE = section(  # a table is easier to read than one call over five lines for 
     Key("minInsyncReplicas", integer(1, 32),
         "how many of these must have a message before it is acknowledged",
         0, follows="the environment's"),
+    Key("settings", SETTINGS, f"topic settings that differ from the entry's; `{UNSET}` leaves one out", ""),
 )
 ONLY_STACKS = Key("stacks", texts("stacks' names", _STACK_RULE, example="staging"),
                   "the only stacks that have it: `dev`, `prod`, or names from the catalogue's `stacks`", "",
@@ -139,17 +165,14 @@ _SHARED = (
     Key("cleanup", choice("delete", "compact", "compact,delete", "delete,compact"),
         "what happens to old messages: `delete` by age, `compact` keeps the newest of each key", "",
         follows="`delete`"),
-    Key("settings",
-        section(*(Key(name, rule, "Kafka's topic setting") for name, rule in _SETTINGS.items()),
-                elsewhere={"cleanup.policy": "cleanup",
-                           "min.insync.replicas":
-                               "environments.*.minInsyncReplicas (in a Stream: min_insync_replicas)"}),
-        "further settings of the topic itself", ""),
+    Key("settings", SETTINGS,
+        f"further settings of the topic itself; `{UNSET}` leaves out one of the `defaults`", ""),
     Key("inherit", texts(f"{', '.join(INHERITABLE[:-1])} or {INHERITABLE[-1]}",
                          "|".join(map(re.escape, INHERITABLE))),
         "settings for which the cluster's defaults apply, instead of the platform's values", ""),
     Key("environments", mapping_of(_SIZE, allowed="environment or stack"),
-        "its size in `dev` and `prod`, and what differs in a stack from the catalogue's `stacks`", None),
+        "its size and settings in `dev` and `prod`, and what differs in a stack from the catalogue's "
+        "`stacks`", None),
     Key("quotas",
         mapping_of(
             section(

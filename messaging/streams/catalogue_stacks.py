@@ -15,7 +15,7 @@ from messaging.streams.model import Catalogue, StreamEntry
 
 
 def for_stack(catalogue: Catalogue, stack: str, environment: str) -> Catalogue:
-    """Returns a stack's entries, with their sizes in that stack under the name of its environment."""
+    """Returns a stack's entries, with its settings, and its sizes under the name of its environment."""
     if (declared := catalogue.stacks.get(stack, environment)) != environment:
         raise MessagingError(
             f"streams.yaml has `{stack}: {declared}` under `stacks`, but the environment of the stack "
@@ -25,7 +25,13 @@ def for_stack(catalogue: Catalogue, stack: str, environment: str) -> Catalogue:
 
     def chosen(entries: Iterable[StreamEntry]) -> tuple[StreamEntry, ...]:
         return tuple(
-            replace(entry, sizes={environment: entry.sizes[name]}) for entry in entries if name in entry.sizes
+            replace(
+                entry,
+                settings=entry.settings_in(name),
+                sizes={environment: replace(entry.sizes[name], settings={})},
+            )
+            for entry in entries
+            if name in entry.sizes
         )
 
     deletions = (item.partition("@") for item in catalogue.deleted)

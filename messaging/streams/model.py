@@ -21,7 +21,7 @@ LARGEST_BYTES = 1024 * 1024 + 12
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class StreamSize:
-    """The size of a stream in one environment."""
+    """The size of a stream in one environment or stack, and the settings that differ there."""
 
     partitions: int
     retention_ms: int | None
@@ -34,6 +34,8 @@ class StreamSize:
     """How many replicas a write needs; None for the environment's default."""
     dead_letter_partitions: int | None = None
     """None for as many as the stream's own topic has."""
+    settings: Mapping[str, str | None] = field(default_factory=dict)
+    """They replace the entry's; None leaves one out."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -80,7 +82,7 @@ class StreamEntry:
     """By environment or stack, for those that have the entry."""
     subjects: tuple[Subject, ...]
     settings: Mapping[str, str] = field(default_factory=dict)
-    """Further settings of its own topic, by Kafka's names."""
+    """Further settings of its own topic, by Kafka's names. Its sizes may differ: see `settings_in`."""
     inherited: frozenset[str] = frozenset()
     """Settings that its own topic takes from the cluster's defaults."""
     queues: tuple[DeadLetterClass, ...] = tuple(DeadLetterClass)
@@ -94,11 +96,18 @@ class StreamEntry:
     mqtt_topic: str = ""
     """The pattern of the MQTT topics from which the bridge fills it; empty for none."""
     mqtt_payload: PayloadRules = field(default_factory=PayloadRules)
+    file: str = field(default="", compare=False)
+    """The included file that has the entry, as messages name it; empty for the catalogue's main file."""
 
     @property
     def topic_names(self) -> tuple[str, ...]:
         """The names of its own topic and its dead letter queues."""
         return (self.name, *dead_letters.queue_names(self.name, self.queues))
+
+    def settings_in(self, environment: str) -> dict[str, str]:
+        """The further settings of its own topic in an environment or stack."""
+        merged = {**self.settings, **self.sizes[environment].settings}
+        return {name: value for name, value in merged.items() if value is not None}
 
     def overruled(self, environment: str) -> dict[str, str]:
         """The values that its entry states although it inherits the settings, by Kafka's names."""
@@ -196,6 +205,7 @@ def topics(
     age limit follows, by the names of topic settings, as far as they are known.
     """
     size = stream.sizes[environment]
+    settings = stream.settings_in(environment)
     shared = {
         "cleanup.policy": "delete",
         "compression.type": "snappy",
@@ -207,9 +217,7 @@ def topics(
     if stream.low_volume:
         topic_config["segment.ms"] = str(LOW_VOLUME_SEGMENT_MS)
     inherited = stream.inherited - ({"min.insync.replicas"} if size.min_insync_replicas else set())
-    topic_config = {name: value for name, value in topic_config.items() if name not in inherited} | dict(
-        stream.settings
-    )
+    topic_config = {name: value for name, value in topic_config.items() if name not in inherited} | settings
     if age_limit.SETTING not in inherited:
         # An imported entry states the cleanup policy that it inherits.
         assumed = {"cleanup.policy": stream.cleanup or "delete", **(defaults or {})}
@@ -222,7 +230,7 @@ def topics(
     }
     if size.dead_letter_retention_ms is not None:
         queue_config["retention.ms"] = str(size.dead_letter_retention_ms)
-    largest = int(stream.settings.get("max.message.bytes", largest_bytes))
+    largest = int(settings.get("max.message.bytes", largest_bytes))
     queue_config["max.message.bytes"] = str(min(largest + HEADERS_BYTES, 2**31 - 1))
     name, *queues = stream.topic_names
     planned = [(name, size.partitions, topic_config)]

@@ -5,14 +5,14 @@ Pure: it returns texts by path. The command line writes and compares the files.
 
 import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 from urllib.parse import quote
 
 from messaging.config.rules import Key
 from messaging.registry.subject import Subject
 from messaging.streams.catalogue_editor import json_schema
-from messaging.streams.catalogue_keys import CATALOGUE, DEFAULTS, ENVIRONMENTS
+from messaging.streams.catalogue_keys import CATALOGUE, DEFAULTS, ENVIRONMENTS, SETTINGS
 from messaging.streams.model import Catalogue, StreamEntry
 from messaging.texts.spellings import DURATION_SECONDS, format_amount
 from messaging.texts.text import visible
@@ -26,6 +26,7 @@ ASYNCAPI_FILE = f"{FOLDER}/asyncapi.json"
 GENERATED = "<!-- Generated from schemas/ by `messaging docs`. Change it there. -->\n\n"
 _ASYNCAPI_TITLE = "IoT platform messaging"
 _KEY_COLUMNS = "key | meaning | default"
+_SETTINGS_LINK = "[`streams.N.settings`](#streamsnsettings)"
 _MARKUP = re.compile(r"[\\`*<\[~$]|&(?=#?\w+;)|(?<![^\W_])_|_(?![^\W_])|^[#>+=-]")
 """What Markdown would read as markup in a line of text."""
 
@@ -62,7 +63,7 @@ def _text(text: str) -> str:
 
 def _streams_page(catalogue: Catalogue) -> str:
     about = (
-        "All streams of the platform, with their fields. [How to change them](../streams.md). "
+        "All streams of the platform, with their fields. [The keys of their entries](catalogue_keys.md). "
         "[The same as AsyncAPI](asyncapi.json), for tools."
     )
     parts = [f"{GENERATED}# Streams\n\n{about}\n"]
@@ -77,11 +78,23 @@ def _streams_page(catalogue: Catalogue) -> str:
     return "\n".join(parts)
 
 
-def _sizes(noun: str, entries: Iterable[StreamEntry], stacks: tuple[str, ...]) -> str:
+def _sizes(noun: str, entries: Sequence[StreamEntry], stacks: tuple[str, ...]) -> str:
     rows = (
         (_text(entry.name), _text(entry.owner), *(_size(entry, name) for name in stacks)) for entry in entries
     )
-    return _table(" | ".join((noun, "owner", *map(_text, stacks))), rows)
+    table = _table(" | ".join((noun, "owner", *map(_text, stacks))), rows)
+    if differing := [row for entry in entries for row in _differing_settings(entry, stacks)]:
+        head = " | ".join((noun, "setting", *map(_text, stacks)))
+        table += f"\nThese settings differ by stack:\n\n{_table(head, differing)}"
+    return table
+
+
+def _differing_settings(entry: StreamEntry, stacks: tuple[str, ...]) -> Iterator[tuple[str, ...]]:
+    by_stack = {stack: entry.settings_in(stack) for stack in entry.sizes}
+    for name in sorted({name for settings in by_stack.values() for name in settings}):
+        values = {stack: settings.get(name, "not set") for stack, settings in by_stack.items()}
+        if len({*values.values()}) > 1:
+            yield _text(entry.name), f"`{name}`", *(values.get(stack, "not deployed") for stack in stacks)
 
 
 def _size(entry: StreamEntry, environment: str) -> str:
@@ -91,7 +104,7 @@ def _size(entry: StreamEntry, environment: str) -> str:
     partitions = f"{size.partitions} partition{'' if size.partitions == 1 else 's'}"
     if entry.cleanup == "compact":
         return f"{partitions}, compacted"
-    kept = entry.settings.get(
+    kept = entry.settings_in(environment).get(
         "retention.ms", None if "retention.ms" in entry.inherited else size.retention_ms
     )
     if kept is None:
@@ -127,7 +140,7 @@ def _link(subject: Subject) -> str:
 
 def _keys_page() -> str:
     """The catalogue's keys: a section for each top-level key, and one for each mapping in an entry."""
-    about = "All keys of `schemas/streams.yaml` and its included files. [Streams](../streams.md) has examples"
+    about = "All keys of `schemas/streams.yaml` and its included files"
     parts = [f"{GENERATED}# Keys of the stream catalogue\n\n{about}. `N` stands for a name.\n"]
     first_paths: dict[int, str] = {}
     for section in CATALOGUE:
@@ -160,8 +173,11 @@ def _inner_table(mapping: Key) -> str:
 
 def _rows(keys: Iterable[Key], prefix: str) -> Iterator[tuple[str, ...]]:
     for key in keys:
-        yield f"`{prefix}{key.path}`", _meaning(key), _default(key)
-        yield from _rows(key.rule.keys, prefix + _prefix(key))
+        if key.rule is SETTINGS:
+            yield f"`{prefix}{key.path}`", f"{_meaning(key)} See {_SETTINGS_LINK}.", ""
+        else:
+            yield f"`{prefix}{key.path}`", _meaning(key), _default(key)
+            yield from _rows(key.rule.keys, prefix + _prefix(key))
 
 
 def _prefix(mapping: Key) -> str:

@@ -7,7 +7,10 @@ from messaging.errors import MessagingError
 from messaging.streams import model
 from messaging.streams.catalogue_names import collision_message, collisions
 from messaging.streams.model import StreamEntry, TopicSpec
-from messaging.texts.phrases import CATALOGUE_FILE, join_phrases, phrase
+from messaging.texts.phrases import CATALOGUE_FILE, join_phrases, phrase, unless_stream
+from messaging.texts.text import short_list
+
+_REMOTE = "remote.storage.enable"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -25,6 +28,8 @@ class TopicConstraints:
     """Whether topics may exist that the stack has not created. Their names may collide."""
     defaults: Mapping[str, str] = field(default_factory=dict)
     """The retention, cleanup policy and age limit that topics inherit; empty if others run the brokers."""
+    lacks_tiered_storage: bool = False
+    """Whether its brokers are known to refuse `remote.storage.enable`."""
 
 
 def plan(
@@ -45,6 +50,16 @@ def plan(
     names = [topic.name for topics in planned.values() for topic in topics]
     if not promises.has_other_topics and (pairs := [*collisions(names)]):
         raise MessagingError(join_phrases("\n", (collision_message(*pair) for pair in pairs)))
+    remote = [name for name, topics in planned.items() if topics[0].config.get(_REMOTE) == "true"]
+    if promises.lacks_tiered_storage and remote:
+        raise MessagingError(
+            phrase(
+                f"topics with {_REMOTE}: {short_list(remote)}. This stack's brokers have no tiered storage, "
+                "and would refuse them. Remove the setting in ",
+                CATALOGUE_FILE,
+                unless_stream(", or move it below the `environments` of a stack whose cluster has that"),
+            )
+        )
     replicas = {name: topics[0].replication_factor for name, topics in planned.items()}
     if many := [f"{name} ({count})" for name, count in replicas.items() if count > promises.brokers]:
         raise MessagingError(

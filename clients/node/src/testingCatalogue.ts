@@ -60,7 +60,7 @@ export class Catalogue implements Schemas {
   #addStream(name: string, entry: Entry): void {
     const topic = topicOf(entry, false);
     this.topics.set(name, topic);
-    for (const queue of queuesOf(name).slice(0, QUEUE_COUNTS[entry.deadLetters?.queues ?? "all"])) {
+    for (const queue of queuesOf(name).slice(0, QUEUE_COUNTS[entry.deadLetters?.queues?.toLowerCase() ?? "all"])) {
       this.topics.set(queue, { ...topic, isCompacted: false, largestBytes: topic.largestBytes + HEADERS_BYTES });
     }
     this.#files.set(`${name}-value`, { file: plain(entry.value ?? `streams.${name}.value`), message: entry.message });
@@ -108,7 +108,7 @@ export class Catalogue implements Schemas {
 }
 
 function topicOf({ cleanup, inherit, settings }: Entry, isPlain: boolean): Topic {
-  const isCompacted = String(cleanup).includes("compact") && !inherit?.includes("cleanup.policy");
+  const isCompacted = String(cleanup).toLowerCase().includes("compact") && !inherit?.includes("cleanup.policy");
   const largestBytes = Number(String(settings?.["max.message.bytes"]).replaceAll("_", "")) || LARGEST_BYTES;
   return { isPlain, isCompacted, largestBytes };
 }

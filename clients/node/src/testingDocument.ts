@@ -26,10 +26,18 @@ export interface Entry {
   version?: unknown;
   cleanup?: string;
   inherit?: string[];
+  /** Those of `prod`, or else of the first stack that has the entry. */
   settings?: Record<string, unknown>;
   deadLetters?: { queues?: string; partitions?: unknown };
   /** One size for each stack that has the entry. */
-  environments?: Record<string, { partitions?: unknown; retention?: unknown }>;
+  environments?: Record<string, Size>;
+}
+
+export interface Size {
+  partitions?: unknown;
+  retention?: unknown;
+  /** All settings of the topic in that stack. */
+  settings: Record<string, unknown>;
 }
 
 export type Document = Record<(typeof SECTIONS)[number], Map<string, Entry>>;
@@ -40,7 +48,7 @@ export function readDocument(folder: string): Document {
   const root = parsed(folder, FILE);
   const document: Document = { types: new Map(), streams: new Map(), topics: new Map() };
   const homes = new Map<string, string>();
-  for (const file of [FILE, ...using(folder, FILE, () => included(folder, root.include ?? []))]) {
+  for (const file of [FILE, ...using(folder, FILE, () => included(folder, items(root.include)))]) {
     const content = file === FILE ? root : parsed(folder, file);
     using(folder, file, () => {
       const misplaced = ONLY_IN_ROOT.find((key) => file !== FILE && key in content);
@@ -74,17 +82,17 @@ export function using<Result>(folder: string, file: string, use: () => Result): 
   }
 }
 
-/** The path without `./` before it. YAML may have given a number. */
+/** The path without `./` or `/` before it. YAML may have given a number. */
 export function plain(file: unknown): string {
-  return String(file).replace(/^(\.\/)+/, "");
+  return String(file).replace(/^(\/|(\.\/)+)/, "");
 }
 
 function parsed(folder: string, file: string): Mapping {
   return mapping(using(folder, file, () => parseYaml(readText(folder, file), { merge: true, maxAliasCount: 10_000 }) as unknown));
 }
 
-function included(folder: string, patterns: unknown): Set<string> {
-  if (!Array.isArray(patterns) || !patterns.every((pattern) => typeof pattern === "string" && PATTERN.test(pattern))) {
+function included(folder: string, patterns: unknown[]): Set<string> {
+  if (!patterns.every((pattern): pattern is string => typeof pattern === "string" && PATTERN.test(pattern))) {
     throw new Error("include must be a list of paths below the catalogue's folder, with / and without .., such as [teams/*.yaml]");
   }
   const files = patterns.length ? yamlFiles(folder, "").sort() : [];
@@ -112,23 +120,47 @@ function yamlFiles(folder: string, below: string): string[] {
 /** An entry's own values win over the defaults. Within each of the two, a stack's win over its environment's. */
 function completed(own: Mapping, root: Mapping, section: string): Entry {
   const all = /^(false|no|off)$/i.test(String(own.defaults)) ? {} : mapping(root.defaults);
-  const defaults = section === "streams" ? all : { settings: all.settings };
-  const inherited: unknown[] = Array.isArray(own.inherit) ? own.inherit : [];
-  const settings = Object.entries(mapping(defaults.settings)).filter(([name]) => !inherited.includes(name));
-  const stacks = Object.entries({ ...mapping(root.stacks), dev: "dev", prod: "prod" });
-  const sizes = stacks
-    .filter(([stack]) => !Array.isArray(own.stacks) || own.stacks.includes(stack))
-    .map(([stack, environment]): [string, Mapping] => {
-      const layers = [all, own].flatMap((layer) => [environment, stack].map((name) => mapping(mapping(layer.environments)[name])));
-      return [stack, layers.reduce((size, layer) => ({ ...size, ...layer }))];
-    });
+  const defaults = section === "streams" ? all : {};
+  const inherit = items(own.inherit).map(String);
+  const stacks = Object.entries({ dev: "dev", prod: "prod", ...mapping(root.stacks) });
+  const sizes = new Map(
+    stacks
+      .filter(([stack]) => own.stacks === undefined || items(own.stacks).includes(stack))
+      .map(([stack, environment]): [string, Size] => {
+        const layersOf = (entry: Mapping) => [
+          { settings: entry.settings },
+          ...[String(environment).toLowerCase(), stack].map((name) => mapping(mapping(entry.environments)[name])),
+        ];
+        const shared = merged(layersOf(all));
+        const settings = Object.entries(shared.settings).filter(([name]) => !inherit.includes(name));
+        return [stack, merged([{ ...shared, settings: Object.fromEntries(settings) }, ...layersOf(own)])];
+      }),
+  );
   return {
     ...defaults,
     ...own,
-    settings: { ...Object.fromEntries(settings), ...mapping(own.settings) },
+    inherit,
+    settings: (sizes.get("prod") ?? [...sizes.values()][0])?.settings ?? {},
     deadLetters: { ...mapping(defaults.deadLetters), ...mapping(own.deadLetters) },
     environments: Object.fromEntries(sizes),
   };
+}
+
+/** Later layers win, key by key. A `retention` also replaces an earlier `retention.ms`. */
+function merged(layers: Mapping[]): Size {
+  return layers.reduce<Size>(
+    (size, layer) => {
+      const earlier = Object.entries(size.settings).filter(([name]) => !(name === "retention.ms" && "retention" in layer));
+      const settings = Object.entries({ ...Object.fromEntries(earlier), ...mapping(layer.settings) });
+      return { ...size, ...layer, settings: Object.fromEntries(settings.filter(([, value]) => !/^unset$/i.test(String(value)))) };
+    },
+    { settings: {} },
+  );
+}
+
+/** One item counts as a list of one. */
+function items(value: unknown): unknown[] {
+  return [value ?? []].flat();
 }
 
 function mapping(value: unknown): Mapping {

@@ -1,7 +1,7 @@
 /** Which partitions and timestamps the topics of a catalogue take. */
 
 import { streamOf } from "./letters";
-import type { Document, Entry } from "./testingDocument";
+import type { Document, Entry, Size } from "./testingDocument";
 
 /** Kafka's default for `message.timestamp.after.max.ms`. */
 const AHEAD_MS = 3_600_000;
@@ -28,21 +28,22 @@ export function limitsOf({ streams, topics }: Document): (topic: string) => Limi
 function ofTopic(entry: Entry): Limits {
   const { environments = {}, settings = {} } = entry;
   const counts = Object.values(environments).map((size) => numberOf(size.partitions) ?? 0);
+  const ages = Object.values(environments).map((size) => Math.min(numberOf(size.settings[AGE_LIMIT]) ?? Infinity, expiryMs(entry, size)));
   return {
     partitions: Math.max(0, ...counts) || Infinity,
-    isAppendTime: settings["message.timestamp.type"] === "LogAppendTime",
+    isAppendTime: String(settings["message.timestamp.type"]).toLowerCase() === "logappendtime",
     aheadMs: numberOf(settings["message.timestamp.after.max.ms"]) ?? AHEAD_MS,
-    behindMs: Math.min(numberOf(settings[AGE_LIMIT]) ?? Infinity, expiryMs(entry)),
+    behindMs: ages.length ? Math.max(...ages) : Infinity,
   };
 }
 
 /** Returns the age at which retention would delete a new message, which the topic therefore refuses. */
-function expiryMs({ cleanup, inherit = [], environments = {}, settings = {} }: Entry): number {
-  if (cleanup === "compact" || inherit.includes(AGE_LIMIT)) return Infinity;
+function expiryMs({ cleanup, inherit = [] }: Entry, { retention, settings }: Size): number {
+  if (cleanup?.toLowerCase() === "compact" || inherit.includes(AGE_LIMIT)) return Infinity;
   const stated = numberOf(settings["retention.ms"]);
   if (stated !== undefined) return stated < 0 ? Infinity : stated;
   if (inherit.includes("retention.ms")) return Infinity;
-  return Math.max(0, ...Object.values(environments).map((size) => durationMs(size.retention))) || Infinity;
+  return durationMs(retention);
 }
 
 /** Reads a duration such as `7d`. Any other value, such as `forever`, is unlimited. */

@@ -55,8 +55,8 @@ class FakeRegistry(RegistryClient):
 class FakeTopics:
     """Takes the place of a producer's `Poller`, and refuses what brokers would.
 
-    A topic has the most partitions and the longest retention of its stacks. A message without a partition
-    goes to the first.
+    A topic has the most partitions and the longest retention of its stacks, and the other settings of
+    `prod`, or else of its first stack. A message without a partition goes to the first.
     """
 
     def __init__(self, catalogue: model.Catalogue) -> None:
@@ -64,7 +64,7 @@ class FakeTopics:
         self._configs = {
             topic.name: topic.config
             for entry in catalogue.entries
-            for topic in topics(entry, next(iter(entry.sizes)))
+            for topic in topics(entry, "prod" if "prod" in entry.sizes else next(iter(entry.sizes)))
         }
         self._partitions: Counter[str] = Counter()
         self._most_behind_ms: dict[str, float] = {}
