@@ -64,7 +64,7 @@ def read(name: str, args: Mapping[str, Any], earlier: Iterable[Fault] = ()) -> A
         try:
             folder = Path(own["catalogue"])
             streams = catalogue.load(folder)
-            if (environment := values.get("environment")) in ENVIRONMENTS:  # or that is a fault
+            if (environment := str(values.get("environment")).lower()) in ENVIRONMENTS:  # or that is a fault
                 streams = stack_catalogue.select(streams, folder, Path.cwd(), environment)
         except MessagingError as error:
             faults.append(Fault(("catalogue",), f"cannot be used: {error}".removesuffix(".")))

@@ -37,16 +37,16 @@ RULE = re.compile(r"[a-z][a-z0-9]*(\.[a-z0-9]{2,})+")
 
 _OWNED = {
     "the program decides it from the topology": (
-        r"(node|broker)\.id|broker\.rack|process\.roles|controller\.(quorum(?!\..*\.ms$)|listener)\..*"
+        r"(node|broker)\.id|process\.roles|controller\.(quorum(?!\..*\.ms$)|listener)\..*"
         r"|listener\..*"
-        r"|(advertised\.)?(listeners|host|port)(\.name)?|inter\.broker\..*|(metadata\.|cordoned\.)?log\.dirs?"
+        r"|(advertised\.)?(listeners|host|port)(\.name)?|inter\.broker\..*|(metadata|cordoned)\.log\.dirs?"
         r"|data\.dirs"
     ),
     "the platform's durability depends on it": (
-        r"min\.insync\.replicas|default\.replication\.factor|num\.partitions"
-        r"|unclean\.leader\.election\.enable|controlled\.shutdown\.enable|(offsets\.topic|transaction\.state\.log"
-        r"|share\.coordinator\.state\.topic)\.(replication\.factor|min\.isr|num\.partitions)"
+        r"unclean\.leader\.election\.enable|controlled\.shutdown\.enable|(offsets\.topic|transaction\.state\.log"
+        r"|share\.coordinator\.state\.topic)\.(min\.isr|num\.partitions)"
     ),
+    "each stream and topic states its own `partitions`": r"num\.partitions",
     "a typo would become a topic. Declare each topic, or create it with `messaging topic create`": (
         r"auto\.create\.topics\.enable"
     ),
@@ -71,6 +71,24 @@ _OWNED = {
     ),
 }
 
+
+OUR_KEYS = {
+    name: key
+    for key, names in {
+        "cluster.minInsyncReplicas": (
+            "min.insync.replicas transaction.state.log.min.isr share.coordinator.state.topic.min.isr"
+        ),
+        "cluster.replicationFactor": (
+            "default.replication.factor offsets.topic.replication.factor "
+            "transaction.state.log.replication.factor share.coordinator.state.topic.replication.factor"
+        ),
+        "cluster.dataFolder": "log.dir log.dirs",
+        "cluster.nodes.N.rack": "broker.rack",
+        "listeners.advertisedHost": "advertised.host.name",
+    }.items()
+    for name in names.split()
+}
+"""The keys of a stack's file that decide these settings, and take the same values."""
 
 _OF_TOPICS = {
     "flush.messages": "log.flush.interval.messages",
@@ -113,8 +131,12 @@ WHERE_DURABLE = {"offsets.retention.minutes", "producer.id.expiration.ms"}
 """Minimums that apply in durable environments only."""
 
 
-def refusal(name: str) -> str | None:
-    """Return why a stack may not change a setting; None if it may."""
+def refusal(name: str, value: str = "") -> str | None:
+    """Return why a stack may not change a setting to this value; None if it may."""
+    if key := OUR_KEYS.get(name):
+        return phrase(
+            "the platform has a key for it. Set ", stack_key(key), value and f" to {value}", " instead"
+        )
     if broker_name := _OF_TOPICS.get(name) or next(
         iter({f"log.{name}", f"log.cleaner.{name}"} & DYNAMIC), ""
     ):

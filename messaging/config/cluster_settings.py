@@ -155,7 +155,9 @@ def _kafka_settings(fields: Fields, *, durable: bool) -> dict[str, str]:
     for name in fields.names():
         if not broker_settings.RULE.fullmatch(name):
             fields.fault(name, "is not the name of a Kafka setting, such as log.retention.ms")
-        elif reason := broker_settings.refusal(name):
+        elif reason := broker_settings.refusal(
+            name, fields.plain(name) if name in broker_settings.OUR_KEYS else ""
+        ):
             fields.fault(name, phrase("cannot be set here: ", reason))
         elif value := fields.plain(name):
             if not (value.isprintable() and value.isascii() and value == value.strip()):

@@ -4,7 +4,7 @@ An invalid value becomes a :class:`Fault`, and reading continues, so that all fa
 once.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -33,12 +33,33 @@ class Fault:
     """Whether the key is required, and was not given."""
     has_no_effect: bool = False
     """Whether the key's whole section has no effect in the stack's environment."""
+    written_as: str = ""
+    """The key as its file has it, if it lacks the prefix of the others."""
 
 
 def written(value: object) -> str:
     """A value as one writes it in YAML, on one line."""
     text = yaml.safe_dump(value, default_flow_style=True, allow_unicode=True, width=float("inf"))
     return text.removesuffix("...\n").strip()
+
+
+def describe(file: str, faults: Sequence[Fault], prefix: str) -> str:
+    """Describe the faults of a file whose keys have this prefix, with the YAML that corrects them."""
+    lines = [f"{file} has {'1 fault' if len(faults) == 1 else f'{len(faults)} faults'}:"]
+    example: dict[str, Any] = {}
+    for fault in faults:
+        name = fault.written_as or (prefix + ".".join(fault.path) if fault.path else "the file")
+        lines.append(f"  - {name} {fault.problem}.")
+        if fault.example not in (None, "", ()):
+            *parents, last = prefix + fault.path[0], *fault.path[1:]
+            section = example
+            for key in parents:
+                section = section.setdefault(key, {})
+            section[last] = fault.example
+    if example:
+        text = yaml.safe_dump({"config": example} if prefix else example, sort_keys=False)
+        lines += [f"For instance, in {file}:", *(f"  {line}" for line in text.splitlines())]
+    return "\n".join(lines)
 
 
 class Fields:

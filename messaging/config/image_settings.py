@@ -73,7 +73,9 @@ def read_images(
         file = PINS_FILE
         advice = "Name one"
         pins = sources.open(PINS_FILE, messaging.DATA / PINS_FILE)
-        offered = {role: keys.IMAGE.read(pins, role, "") for role in pins.names() if role in keys.ROLES}
+        offered = {role: keys.IMAGE.read(pins, role, "") for role in keys.ROLES if pins.has(role)}
+        pins.has(keys.PYTHON)
+        pins.done()
         offered.setdefault(keys.MOSQUITTO, _packaged(keys.MOSQUITTO))
         if own := [
             role

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pulumi
-from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
+from pulumi.runtime.config import CONFIG, get_config, get_config_env, is_config_secret
 
 from messaging.config import (
     backup_settings,
@@ -23,6 +23,7 @@ from messaging.config import (
     exposure,
     hosts,
     keys,
+    misplaced,
     mqtt_settings,
     oauth_settings,
     rules,
@@ -47,12 +48,12 @@ from messaging.config.mqtt_settings import Mqtt, read_mqtt
 from messaging.config.security import DONE, OPEN, PLAIN, SWITCHED, Security, read_security
 from messaging.config.site import ADVERTISED_HOST, IMAGE_SOURCE, warning
 from messaging.config.sources import SITE_FILE, SITE_KEYS, Sources
-from messaging.conventions import recovered
 from messaging.conventions.naming import LABEL_PREFIX, Owner
 from messaging.security.credentials import Login, TokenAccount
 from messaging.security.oauth_logins import Bearer
-from messaging.texts.documents import DocumentError, read_json
+from messaging.texts.documents import DocumentError, read_json, read_yaml_strings
 from messaging.texts.phrases import bare_key, join_phrases, phrase, stack_key
+from messaging.workspace.stack_files import PROJECT_FILE, file_name
 
 _UI_MIB = {CONSOLE: 128, KAFKA_UI: 1024}
 """An idle console takes 32 MiB; Kafka UI is a JVM, and holds a page of messages in memory."""
@@ -169,7 +170,7 @@ class Settings:
 def load(root: Path) -> Settings:
     """Return the settings of the stack that is being deployed."""
     config = pulumi.Config()
-    sources = Sources(_configuration(config), root, pulumi.get_stack())
+    sources = _sources(root, config.name, pulumi.get_stack())
     logins = (existing_cluster.PASSWORD, existing_cluster.KEY, mqtt_settings.PASSWORD, mqtt_settings.KEY)
     for key in (_PASSWORD, *logins, SECRETS, backup_settings.SECRET):
         if config.get(key) and not is_config_secret(f"{config.name}:{key}"):
@@ -192,16 +193,27 @@ def of(values: Mapping[str, object], root: Path) -> Settings:
     return read(Sources(values, root, pulumi.get_stack()))
 
 
-def _configuration(config: pulumi.Config) -> dict[str, object]:
-    """Return the project's configuration by key, with structured values decoded."""
+def _sources(root: Path, project: str, stack: str) -> Sources:
+    """Return the configuration that Pulumi has passed, with the faults of keys that nothing would read."""
+    project_file = read_yaml_strings(root / PROJECT_FILE)
+    stack_file = read_yaml_strings(root / file_name(stack))
+    in_place = misplaced.sort(project, project_file, stack_file, _configuration(project))
+    sources = Sources(in_place.values, root, stack, project)
+    sources.add(file_name(stack), in_place.stack_faults)
+    sources.add(PROJECT_FILE, in_place.project_faults)
+    return sources
+
+
+def _configuration(project: str) -> dict[str, object]:
+    """Return the configuration by keys with their prefix, with structured values decoded."""
+    plain = {f"{project}:{key.path}" for key in keys.TREE if key.path not in keys.SECTIONS}
     values: dict[str, object] = {}
     # pulumi.Config reads keys that it is asked for; unknown ones can only be found by looking at all.
-    for full_name in sorted({**get_config_env(), **CONFIG.get()}):
-        namespace, _, name = full_name.partition(":")
-        text = config.get(name) if namespace == config.name and name != recovered.KEY else None
-        if text or (name == "environment" and text is not None):
+    for name in sorted({**get_config_env(), **CONFIG.get()}):
+        text = get_config(name)
+        if text or (name == f"{project}:environment" and text is not None):
             values[name] = text
-            if name in keys.SECTIONS:
+            if name not in plain:
                 with suppress(DocumentError):
                     values[name] = read_json(text)
     return values

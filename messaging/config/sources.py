@@ -1,21 +1,19 @@
 """The files that settings come from, and the faults found in each."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any
 
 import pulumi
-import yaml
 from pulumi.runtime.config import is_config_secret
 
 from messaging.config import arguments, keys, rules
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
-from messaging.config.fields import Fault, Fields
+from messaging.config.fields import Fault, Fields, describe
 from messaging.config.rules import Key, choice
 from messaging.config.site import LOCALHOST
 from messaging.texts.documents import DocumentError, read_yaml_file
 from messaging.texts.phrases import for_platform
-from messaging.texts.text import short_list
+from messaging.workspace.stack_files import PREFIX, PROJECT_FILE, file_name
 
 SITE_FILE = ".site.yaml"
 """Defaults of this machine; written by ``make``, not in git."""
@@ -34,20 +32,19 @@ SITE_KEYS = rules.nested(
 class Sources:
     """A stack's configuration and the files of its project. Collects the faults of each."""
 
-    def __init__(self, values: Mapping[str, object], root: Path, stack: str) -> None:
+    def __init__(self, values: Mapping[str, object], root: Path, stack: str, project: str = PREFIX) -> None:
         self.root = self._site = root
-        self._stack_file = f"Pulumi.{stack}.yaml"
-        self._faults: dict[str, list[Fault]] = {self._stack_file: [], SITE_FILE: [], PINS_FILE: []}
-        flat = [name for name in values if name.partition(".")[0] in keys.SECTIONS and "." in name]
-        known = {name: value for name, value in values.items() if name not in flat}
-        environment = choice(*ENVIRONMENT_DEFAULTS).read(Fields(known, []), "environment", None)
-        self.config = Fields(known, self._faults[self._stack_file], environment=environment)
-        for name in flat:
-            command = f"pulumi config set --path 'messaging:{name}' VALUE"
-            self.config.fault(name, f"is not known. To set one key inside: {command}")
-        for name in sorted(known.keys() - {key.path.partition(".")[0] for key in keys.KEYS}):
-            if inside := [key.path for key in keys.KEYS if key.path.endswith(f".{name}")]:
-                self.config.refuse(name, f"is not known. It belongs in a section: {short_list(inside)}")
+        self._project = project
+        self._stack_file = file_name(stack)
+        self._faults: dict[str, list[Fault]] = {
+            file: [] for file in (self._stack_file, PROJECT_FILE, SITE_FILE, PINS_FILE)
+        }
+        environment = choice(*ENVIRONMENT_DEFAULTS).read(Fields(values, []), "environment", None)
+        self.config = Fields(values, self._faults[self._stack_file], environment=environment)
+
+    def add(self, file: str, faults: Sequence[Fault]) -> None:
+        """Add faults that were found before."""
+        self._faults[file] += faults
 
     def is_secret(self, key: str) -> bool:
         """Whether a key's value is encrypted where it is stored."""
@@ -67,22 +64,7 @@ class Sources:
         return "\n\n".join(self._describe(file, faults) for file, faults in self._faults.items() if faults)
 
     def _describe(self, file: str, faults: list[Fault]) -> str:
-        prefix = "messaging:" if file == self._stack_file else ""
-        lines = [f"{file} has {'1 fault' if len(faults) == 1 else f'{len(faults)} faults'}:"]
-        example: dict[str, Any] = {}
-        for fault in faults:
-            name = prefix + ".".join(fault.path) if fault.path else "the file"
-            lines.append(f"  - {name} {fault.problem}.")
-            if fault.example not in (None, "", ()):
-                *parents, last = prefix + fault.path[0], *fault.path[1:]
-                section = example
-                for key in parents:
-                    section = section.setdefault(key, {})
-                section[last] = fault.example
-        if example:
-            text = yaml.safe_dump({"config": example} if prefix else example, sort_keys=False)
-            lines += [f"For instance, in {file}:", *(f"  {line}" for line in text.splitlines())]
-        return "\n".join(lines)
+        return describe(file, faults, f"{self._project}:" if file in (self._stack_file, PROJECT_FILE) else "")
 
 
 class ArgumentSources(Sources):

@@ -48,7 +48,7 @@ def configuration(file: Path) -> dict[str, Any]:
 
 def environment(file: Path) -> str:
     """The environment in a stack's file; empty if there is none."""
-    return str(configuration(file).get("environment", "")).lower()
+    return str(configuration(file).get("environment", ""))
 
 
 def secrets(file: Path) -> dict[str, str]:

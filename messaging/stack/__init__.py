@@ -81,7 +81,7 @@ class Stack(StackFiles):
         """The platform's settings; for a `KafkaPlatform`, those that can be derived from the state."""
         if self.outline:
             return self.outline.config
-        return self._state_config if self.component else self._file_config
+        return self._state_config if self.component else self._checked_config
 
     @property
     def lacks_login(self) -> bool:

@@ -10,7 +10,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from messaging.config import keys, rules
+from messaging.config import keys, misplaced, rules
+from messaging.config.fields import describe
 from messaging.conventions import recovered
 from messaging.conventions.naming import Owner
 from messaging.conventions.recovered import Recovered
@@ -18,7 +19,14 @@ from messaging.errors import CommandError
 from messaging.stack import pulumi_cli
 from messaging.texts.documents import DocumentError, read_yaml_file
 from messaging.texts.text import read_text
-from messaging.workspace.stack_files import PROJECT_FILE, configuration, file_name, short_name
+from messaging.workspace.stack_files import (
+    PREFIX,
+    PROJECT_FILE,
+    configuration,
+    file_name,
+    short_name,
+    with_prefixes,
+)
 
 _BACKEND = "PULUMI_BACKEND_URL"
 
@@ -36,6 +44,10 @@ class StackFiles:
     def _project(self) -> Mapping[str, Any]:
         return read_mapping(self.folder / PROJECT_FILE)
 
+    @cached_property
+    def _stack(self) -> Mapping[str, Any]:
+        return read_mapping(self.file) if self.file.exists() else {}
+
     @property
     def project(self) -> str:
         """The project's name."""
@@ -49,8 +61,22 @@ class StackFiles:
     @cached_property
     def _file_config(self) -> Mapping[str, Any]:
         """The configuration by keys without prefix; only the project's if the stack has no file."""
-        values = configuration(self._project, read_mapping(self.file) if self.file.exists() else {})
+        values = configuration(self._project, self._stack)
         return mapping(rules.tidied(values, keys.TREE))
+
+    @cached_property
+    def _checked_config(self) -> Mapping[str, Any]:
+        """The same, unless a key would have no effect. The keys of a user's own program are not checked."""
+        config = with_prefixes(self._project, self._stack)
+        if self.project == PREFIX or f"{self.project}:environment" in config:
+            checked = misplaced.sort(self.project, self._project, self._stack, config)
+            by_file = {self.file.name: checked.stack_faults, PROJECT_FILE: checked.project_faults}
+            reports = [
+                describe(file, faults, f"{self.project}:") for file, faults in by_file.items() if faults
+            ]
+            if reports and not declares_platform(self.folder):
+                raise CommandError("\n\n".join(reports))
+        return self._file_config
 
     @property
     def overrides(self) -> Mapping[str, Any]:

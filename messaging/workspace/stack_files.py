@@ -4,6 +4,8 @@ from collections.abc import Mapping
 from typing import Any
 
 PROJECT_FILE = "Pulumi.yaml"
+PREFIX = "messaging"
+"""The project's usual name, and so the prefix of its keys."""
 
 
 def short_name(stack: str) -> str:
@@ -22,15 +24,28 @@ def configuration(project: Mapping[str, Any], stack: Mapping[str, Any]) -> dict[
     Pulumi accepts a key with or without the project's name as its prefix, and a project of another name may
     use `messaging:`. The result has none of them.
     """
-    prefix = f"{project.get('name')}:"
-    defaults = {key: _default(declared) for key, declared in _values(project, prefix).items()}
-    return {key: value for key, value in defaults.items() if value is not None} | _values(stack, prefix)
+    name = str(project.get("name"))
+    values = {
+        key.removeprefix(f"{name}:").removeprefix(f"{PREFIX}:"): value
+        for key, value in with_prefixes(project, stack).items()
+    }
+    if isinstance(environment := values.get("environment"), str):
+        values["environment"] = environment.lower()
+    return values
 
 
-def _values(document: Mapping[str, Any], prefix: str) -> dict[str, Any]:
+def with_prefixes(project: Mapping[str, Any], stack: Mapping[str, Any]) -> dict[str, Any]:
+    """A stack's values over the project's defaults, by keys with their prefix, as a program gets them."""
+    name = str(project.get("name"))
+    defaults = {key: _default(declared) for key, declared in entries(project, name).items()}
+    return {key: value for key, value in defaults.items() if value is not None} | entries(stack, name)
+
+
+def entries(document: Mapping[str, Any], project: str) -> dict[str, Any]:
+    """The `config` of one file. A key without a prefix gets the project's name."""
     config = document.get("config")
-    entries = config.items() if isinstance(config, dict) else ()
-    return {str(key).removeprefix(prefix).removeprefix("messaging:"): value for key, value in entries}
+    pairs = config.items() if isinstance(config, dict) else ()
+    return {str(key) if ":" in str(key) else f"{project}:{key}": value for key, value in pairs}
 
 
 def _default(declared: object) -> object:
