@@ -46,6 +46,7 @@ ENTRIES = (
         "components.mocks",
         "components.program",
         "components.standalone",
+        "guardrails.levels",
         "guardrails.pack",
         "host.locked",
         "images",

@@ -14,6 +14,7 @@ from components import stack_catalogue
 from components.plan import existing_cluster, neighbours, platform
 from messaging.config import arguments, rules, settings, site
 from messaging.config.fields import Fault, Fields
+from messaging.config.keys import TREE
 from messaging.config.sources import ArgumentSources
 from messaging.conventions.naming import INSTANCE_RULE
 from messaging.errors import MessagingError
@@ -21,7 +22,8 @@ from messaging.security.own_users import reserved
 from messaging.streams import catalogue
 from messaging.streams.catalogue_keys import ENVIRONMENTS
 from messaging.streams.model import Catalogue
-from messaging.texts.phrases import for_platform
+from messaging.texts.phrases import for_platform, snake_case
+from messaging.workspace.stack_files import PREFIX
 
 _platforms: dict[int, dict[str, platform.PlatformPlan]] = {}
 """The plans of each running program, by the name of their component."""
@@ -79,6 +81,7 @@ def read(name: str, args: Mapping[str, Any], earlier: Iterable[Fault] = ()) -> A
             f"{title(name)} takes values from .site.yaml, which other operators and CI do not have. Give "
             f"them as arguments: {listed}"
         )
+    _warn_of_stack_keys(name, values)
     with errors_of(name):
         existing = checked.existing
         plan = (
@@ -88,6 +91,18 @@ def read(name: str, args: Mapping[str, Any], earlier: Iterable[Fault] = ()) -> A
         )
     _check_neighbours(name, plan)
     return Arguments(settings=checked, catalogue=streams, services=own["services"])
+
+
+def _warn_of_stack_keys(name: str, given: Mapping[str, object]) -> None:
+    """Warns of keys in the stack's file that only the platform's own program would read."""
+    config = pulumi.Config(PREFIX)
+    # The user's program may read such a key itself, and pass it on. `pulumi` and commands read the others.
+    keys = (key.path for key in TREE if key.path not in (*given, "environment", "overrides"))
+    if pulumi.get_project() != PREFIX and (unused := [key for key in keys if config.get(key)]):
+        pulumi.warn(
+            f"{title(name)} does not read the stack's file, so {', '.join(map(config.full_key, unused))} "
+            f"there has no effect on it. Use the arguments instead: {', '.join(map(snake_case, unused))}"
+        )
 
 
 def title(name: str) -> str:

@@ -142,6 +142,8 @@ def read_site(path: Path = SITE) -> dict[str, Any]:
     try:
         content: Any = (read_yaml_file(path) if path.exists() else None) or {}
         images = content.get("images") or {}
+        if isinstance(origin := content.get("imageSource"), str):
+            content["imageSource"] = origin.lower()
         return {**content, "images": dict(images)}
     except (OSError, ValueError, TypeError, AttributeError) as error:
         raise HostError(

@@ -5,7 +5,7 @@ import threading
 from datetime import UTC, datetime
 from pathlib import Path
 
-from guardrails import exceptions, pack
+from guardrails import exceptions, levels, pack
 from guardrails.rule import RULES
 from pulumi_policy import EnforcementLevel, PolicyPack
 
@@ -14,7 +14,10 @@ try:
     granted = exceptions.load(file, RULES, datetime.now(UTC).date())
 except exceptions.ExceptionsError as error:
     sys.exit(str(error))  # Pulumi shows what a pack prints, and that it ended
+policies = pack.policies(granted)
+if faults := levels.report(file.parent, policies):
+    sys.exit(faults)
 # Serves until it is ended. Without a configuration every rule is mandatory.
-PolicyPack("guardrails", pack.policies(granted), enforcement_level=EnforcementLevel.MANDATORY)
+PolicyPack("guardrails", policies, enforcement_level=EnforcementLevel.MANDATORY)
 # A request that arrives while the process ends would print a traceback of the server.
 threading.excepthook = lambda _: None

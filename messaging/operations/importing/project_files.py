@@ -15,7 +15,7 @@ from messaging.stack import Stack, project, pulumi_cli
 from messaging.streams import catalogue, catalogue_files, schema_history
 from messaging.streams.model import Catalogue
 from messaging.texts.text import text_of
-from messaging.workspace.stack_files import file_name, short_name
+from messaging.workspace.stack_files import configuration, file_name, short_name
 
 ADOPT = "messaging:kafka.adopt"
 _NO_TEXT = re.compile(r"true|false|0|[-1-9]\d*")
@@ -88,9 +88,15 @@ def adopt(stack: Stack, names: list[str]) -> int:
     """Add topics to the stack's list of adopted ones, and return how many were new."""
     present = stack.section("kafka").get("adopt") or []
     more = [name for name in names if name not in present]
-    keys = {f"{ADOPT}[{index}]": name for index, name in enumerate(more, len(present))}
+    written = configuration({"name": stack.project}, project.read_mapping(stack.file) if present else {})
+    # Pulumi cannot add to one name that is written without a list.
+    is_single = bool(more) and isinstance(project.mapping(written.get("kafka")).get("adopt"), str)
+    kept = 0 if is_single else len(present)
+    keys = {f"{ADOPT}[{index}]": name for index, name in enumerate([*present, *more]) if index >= kept}
     values = [f"--plaintext={key}={name}" for key, name in keys.items()]
     try:
+        if is_single:
+            pulumi_cli.ask("config", "rm", "--path", ADOPT, "--stack", stack.name)
         pulumi_cli.ask("config", "set-all", "--path", *values, "--stack", stack.name)
         for key, name in keys.items():
             if _NO_TEXT.fullmatch(name):
@@ -98,7 +104,7 @@ def adopt(stack: Stack, names: list[str]) -> int:
                 pulumi_cli.ask("config", "set", *typed, "--", key, name)
     except pulumi_cli.PulumiError as error:
         raise CommandError(
-            f"{error}\nThe catalogue is written. Now {how_to_adopt(stack.name, names)}"
+            f"{error}\nThe catalogue is written. Now {how_to_adopt(stack.name, [*present, *more])}"
         ) from None
     return len(more)
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from pulumi_policy import EnforcementLevel, PolicyPack
 
-from messaging.guardrails import exceptions, pack
+from messaging.guardrails import exceptions, levels, pack
 from messaging.guardrails.rule import RULES
 
 file = Path(__file__).resolve().with_name("exceptions.json")
@@ -15,7 +15,10 @@ try:
     granted = exceptions.load(file, RULES, datetime.now(UTC).date())
 except exceptions.ExceptionsError as error:
     sys.exit(str(error))  # Pulumi shows what a pack prints, and that it ended
+policies = pack.policies(granted)
+if faults := levels.report(file.parent, policies):
+    sys.exit(faults)
 # Serves until it is ended. Without a configuration every rule is mandatory.
-PolicyPack("guardrails", pack.policies(granted), enforcement_level=EnforcementLevel.MANDATORY)
+PolicyPack("guardrails", policies, enforcement_level=EnforcementLevel.MANDATORY)
 # A request that arrives while the process ends would print a traceback of the server.
 threading.excepthook = lambda _: None

@@ -9,7 +9,7 @@ import pulumi_docker as docker
 import pytest
 from pulumi.runtime import rpc
 
-from components import Client, KafkaPlatform, Stream
+from components import Client, KafkaPlatform, Stream, platform_arguments
 from components.mocks import Mocks
 from messaging.conventions.naming import BUILT_FROM_LABEL
 from messaging.security import certificates
@@ -63,6 +63,20 @@ def comparable(engine, prefix):
             urns.get("urns", []).sort()
         rows[resource.type, resource.name.removeprefix(prefix)] = options
     return rows
+
+
+def test_a_key_in_the_stacks_file_that_is_no_argument_gets_a_warning(
+    engine, configure, empty_project, monkeypatch
+):
+    warnings = []
+    monkeypatch.setattr(pulumi, "warn", warnings.append)
+    monkeypatch.setattr(pulumi, "get_project", lambda: "shop")
+    configure({"environment": "dev", "portOffset": "7", "security": '{"profile": "tls"}', "shop:ui": "x"})
+
+    platform_arguments.read("shop", DEV | {"port_offset": 7})
+
+    (warning,) = warnings
+    assert re.findall(r"\w+:\w+", warning) == ["messaging:security"]
 
 
 def test_component_registers_the_same_resources_as_the_projects_program(production_program, recording_engine):

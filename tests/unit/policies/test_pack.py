@@ -5,7 +5,7 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from guardrails import exceptions, pack
+from guardrails import exceptions, levels, pack
 from guardrails.exceptions import Exceptions, ExceptionsError
 from guardrails.reading import STREAM, TOPIC
 from guardrails.rule import RULES
@@ -63,6 +63,18 @@ def test_stack_policy_sees_inputs_although_pulumi_passes_outputs() -> None:
             )
 
     assert reports == ["replication-fits-brokers"]
+
+
+def test_a_misspelled_policy_or_threshold_in_the_levels_is_refused(tmp_path: Path) -> None:
+    policies = pack.policies(no_exceptions())
+    entries = {"Image_Digest": "mandatory", "backup-configured": {"enable": True}}
+    (tmp_path / "prod.json").write_text(json.dumps(entries))
+
+    report = levels.report(tmp_path, policies)
+
+    assert "Did you mean image-digest?" in report
+    assert "Did you mean enabled?" in report
+    assert not levels.report(FOLDER, policies)
 
 
 def test_backup_policy_reports_only_if_it_is_enabled() -> None:
