@@ -20,6 +20,7 @@ from messaging.operations.groups import (
     plan_copy,
     plan_reset,
     refuse_incomplete,
+    refuse_running,
     refuse_topics,
 )
 
@@ -133,20 +134,21 @@ def delete(
     """Delete groups with their committed offsets, or only their offsets for some topics."""
     consent = Consent(dry_run=dry_run, yes=yes)
     platform, cluster = connection = context.connect(ctx)
+    names = [*dict.fromkeys(names)]
     existing = [lookup.group(cluster, name) for name in names]
-    refuse_topics(existing, topics or ())
+    if topics:
+        refuse_topics(existing, topics)
+    else:
+        refuse_running(existing)
     admin = connection.admin_client()
     for group in existing:
         where = ", ".join(topics or group.topics) or "no topic"
         loss = f"This deletes the committed offsets of {group.group.id} for {where} in {platform.name}"
         consent.require(group.group.id, loss)
-    running = {lag.group.id for lag in existing if lag.group.state not in alter_groups.IDLE}
 
     def delete_group(name: str) -> None:
         if consent.acts:
             alter_groups.delete(admin, name)
-        elif name in running:
-            raise CommandError(f"{name} would not be deleted: it has running members. Stop them first")
 
     def delete_offsets(name: str) -> None:
         if consent.acts:

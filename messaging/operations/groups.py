@@ -9,7 +9,7 @@ from messaging.admin import groups, lookup
 from messaging.admin.alter.groups import IDLE
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import SHARE, Offsets, PartitionId
+from messaging.admin.model import CONSUMER, SHARE, Offsets, PartitionId
 from messaging.admin.positions import Position, position
 from messaging.admin.topics import matches_pattern
 from messaging.errors import CommandError
@@ -75,7 +75,17 @@ def refuse_topics(lags: Sequence[groups.GroupLag], topics: Sequence[str]) -> Non
             )
         elif topic not in lag.topics:
             faults.append(f"{name} has no offsets in {topic}. Its topics: {short_list(lag.topics) or 'none'}")
+        elif lag.group.state not in IDLE and (lag.group.kind, lag.group.state) != (CONSUMER, "stable"):
+            # Kafka goes by subscriptions. Only a stable consumer group shows them, by its assignments.
+            faults.append(f"{name} has members that may read {topic} ({lag.group.state}): stop them first")
     if faults:
+        raise CommandError("\n".join([*faults, "nothing was deleted"]))
+
+
+def refuse_running(lags: Sequence[groups.GroupLag]) -> None:
+    """Raise an error if a group has members: Kafka deletes no such group, of whatever kind."""
+    if running := [lag.group.id for lag in lags if lag.group.state not in IDLE]:
+        faults = [f"{name} has running members: stop them first" for name in running]
         raise CommandError("\n".join([*faults, "nothing was deleted"]))
 
 
