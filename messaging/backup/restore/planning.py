@@ -82,7 +82,14 @@ class RestorePlanner:
         job = self._job
         part = "topics" if "topics" in job.parts else "records"
         topics = job.topics.values() if part in job.parts else ()
-        return [RestoreStep(part, text, 1) for topic in topics for text in job.settings.differences(topic)]
+        keeps_old = job.keeps_old and "records" in job.parts
+        return [
+            RestoreStep(part, text, 1)
+            for topic in topics
+            for text in job.settings.differences(
+                topic, lifts_retention=keeps_old and bool(job.count_expired(topic["name"]))
+            )
+        ]
 
     def _topic_faults(self, name: str) -> Iterator[str]:
         job = self._job

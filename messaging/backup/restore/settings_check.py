@@ -9,6 +9,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline, listed_groups
 from messaging.backup.restore import differences, retention
 from messaging.backup.restore.differences import ComparedSettings
+from messaging.streams import age_limit
 
 
 class SettingsCheck:
@@ -19,13 +20,16 @@ class SettingsCheck:
         self._keeps_old = keeps_old
         self._accepts_loss = accepts_loss
 
-    def differences(self, topic: Mapping[str, Any]) -> list[str]:
-        """Return a line of the plan for each setting that differs from the saved one."""
+    def differences(self, topic: Mapping[str, Any], *, lifts_retention: bool) -> list[str]:
+        """Return a line of the plan for each setting that differs from the saved one, and stays as it is."""
         saved = _saved(topic)
         live = self._live(topic)
+        unlimited = {differences.RETENTION: differences.UNLIMITED}
+        changed = unlimited | age_limit.following(live.effective, {}, unlimited) if lifts_retention else {}
         return [
             f"leave {topic['name']} with {differences.described(name, saved, live)}"
             for name in differences.differing(saved, live)
+            if name not in changed
         ]
 
     def faults(self, topic: Mapping[str, Any], *, has_old: bool) -> list[str]:
