@@ -19,6 +19,7 @@ from messaging.stack.connection import ClusterAccess, ClusterConnection
 from messaging.stack.state_file import find_project
 
 if TYPE_CHECKING:
+    from messaging.operations.catalogue_contents import Contents
     from messaging.stack.recovery import Recovery
 
 
@@ -121,6 +122,14 @@ def platform(ctx: typer.Context) -> ClusterAccess:
 def connect(ctx: typer.Context) -> ClusterConnection:
     """Connect to the command's cluster."""
     return platform(ctx).connect()
+
+
+def catalogue_contents(ctx: typer.Context) -> Contents:
+    """Return the topics and subjects that the command's cluster should have."""
+    from messaging.operations.catalogue_contents import find  # loaded late: few commands need it
+
+    options = target(ctx)
+    return find(options.stack, options.platform, is_by_address=bool(options.settings()))
 
 
 def unfinished_recovery(ctx: typer.Context) -> Recovery | None:

@@ -149,6 +149,7 @@ def replay(
             connection, codec, stream, filter_, stack=lambda: context.stack(ctx), all_groups=all_groups
         )
         outcomes = work.run(rate) if consent.acts else work.plan()
+        _refuse_unmatched(work, filter_, outcomes, "replay")
     _show_outcomes(consent, work, filter_, outcomes, "replay")
 
 
@@ -188,7 +189,19 @@ def dismiss(
     with decoder(connection.platform) as codec:
         work = Replay(connection, codec, stream, filter_, stack=lambda: context.stack(ctx), dismisses=True)
         outcomes = work.run() if consent.acts else work.plan()
+        _refuse_unmatched(work, filter_, outcomes, "dismiss")
     _show_outcomes(consent, work, filter_, outcomes, "dismiss")
+
+
+def _refuse_unmatched(work: Replay, filter_: Filter, outcomes: Counter[ReplayOutcome], verb: str) -> None:
+    """Raise an error if dead letters wait, and the filter has missed them all. A second run is no error."""
+    if {outcome.fate for outcome in outcomes} == {Fate.NOT_CHOSEN} and not work.matches_any():
+        if work.has_empty_range:
+            _note_empty_range(filter_.offset)
+        raise CommandError(
+            f"nothing to {verb}: the filters match none of the {outcomes.total():,} dead letters that wait. "
+            "`messaging dlq show` prints their errors, keys and offsets"
+        )
 
 
 def _show_outcomes(

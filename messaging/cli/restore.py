@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 
@@ -127,7 +127,7 @@ def restore(
         )
         work = restoring.Restore(job)
         try:
-            steps = work.plan()
+            steps = _plan(work, job, parts)
             if consent.acts:
                 if store:
                     opened.enter_context(store.hold(point))
@@ -165,6 +165,24 @@ def _parts(only: str) -> set[str]:
     if unknown := sorted(parts - set(selection.PARTS)):
         raise CommandError(f"there is no part {', '.join(unknown)}. There are: {', '.join(selection.PARTS)}")
     return parts
+
+
+def _plan(work: restoring.Restore, job: RestoreJob, parts: set[str]) -> list[dict[str, Any]]:
+    """Return the steps; raise an error if the restore would end well without doing what was asked for."""
+    steps = work.plan()
+    if "schemas" in job.parts and job.source.subjects and job.schemas is None:
+        if parts:
+            raise CommandError("nothing was restored: the schemas need a registry. Name it with --registry")
+        output.note(
+            "warning: the backup's schemas are left out. If the cluster has a registry, add --registry"
+        )
+    if not steps and job.is_empty():
+        wanted = " or ".join(part for part in selection.PARTS if part in job.parts)
+        raise CommandError(
+            f"nothing was restored: the backup has no {wanted} that the options choose. "
+            "Check the backup's name, and --only, --topic and --exclude"
+        )
+    return steps
 
 
 def _note_point(store: Store, point: Point, moment: int | None) -> None:

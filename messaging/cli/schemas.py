@@ -44,7 +44,9 @@ def check() -> None:
         raise CommandError(
             f"not recorded yet: the schema of {', '.join(missing)}. Run: messaging schema record"
         )
-    if options.output is not Form.JSON:
+    if options.output is not Form.JSON and not files.subjects:
+        output.say("nothing to check: the catalogue has no schemas")
+    elif options.output is not Form.JSON:
         compatible = len(files.subjects) - len(rolled_back)
         rest = f". Recorded as an incompatible rollback: {', '.join(rolled_back)}" if rolled_back else ""
         output.say(f"{compatible} subjects are compatible with their versions, and recorded{rest}")
@@ -58,10 +60,12 @@ def record(
 ) -> None:
     """Record each changed schema as the next version of its subject."""
     consent = Consent(dry_run=dry_run, yes=yes)
-    written = SchemaFiles(find_project()).record(subjects or (), dry_run=dry_run)
+    files = SchemaFiles(find_project())
+    written = files.record(subjects or (), dry_run=dry_run)
     verb = "would record" if dry_run else "recorded"
     lines = "\n".join(f"{verb} {file}" for file in written.values())
-    consent.show_result(lines or "nothing to do: every schema is the newest version", recorded=written)
+    reason = "every schema is the newest version" if files.subjects else "the catalogue has no schemas"
+    consent.show_result(lines or f"nothing to do: {reason}", recorded=written)
 
 
 @app.command()
@@ -229,12 +233,24 @@ def config_(
 
 @app.command("register-iot-schemas")
 def register_iot_schemas(ctx: typer.Context, dry_run: DryRun = False, yes: Yes = False) -> None:
-    """Register the catalogue's missing subjects again, as they were deployed."""
+    """Register the catalogue's missing subjects, as they were deployed.
+
+    With --brokers and no deployed stack, it reads them from schemas/.
+    """
     consent = Consent(dry_run=dry_run, yes=yes)
-    inputs = declared.read(context.stack(ctx).resources).subject_inputs
+    contents = context.catalogue_contents(ctx)
+    if not contents.subjects:
+        name = context.target(ctx).stack
+        raise CommandError(
+            f"the stack {name} has not deployed any schema. If it has streams, run `pulumi up --stack {name}`"
+            if contents.is_deployed
+            else f"there is nothing to register: the catalogue has no schema for the stack {name}"
+        )
     with _registry(ctx) as registry:
-        missing = sorted(subjects.register_missing(registry, inputs, dry_run=dry_run))
-    text = f"all {len(inputs)} subjects of the catalogue are registered"
+        if not contents.is_deployed:
+            subjects.refuse_unregistrable(registry, contents.subjects)
+        missing = sorted(subjects.register_missing(registry, contents.subjects, dry_run=dry_run))
+    text = f"all {len(contents.subjects)} subjects of the catalogue are registered"
     consent.show_result(text, "\n".join(f"would register {name}" for name in missing), registered=missing)
 
 

@@ -146,6 +146,7 @@ def delete(ctx: typer.Context, names: TopicNames, dry_run: DryRun = False, yes: 
     """Delete topics with their messages."""
     consent = Consent(dry_run=dry_run, yes=yes)
     platform, cluster = connection = context.connect(ctx)
+    names = [*dict.fromkeys(names)]
     chosen = [lookup.topic(cluster, name) for name in names]
     admin = connection.admin_client()
     for topic in chosen:
@@ -256,23 +257,24 @@ def trim(
 
 @app.command("create-iot-topics")
 def create_iot_topics(ctx: typer.Context, dry_run: DryRun = False, yes: Yes = False) -> None:
-    """Create the catalogue's missing topics again, as they were deployed."""
-    from messaging.stack import declared  # loaded late: `topic list` does not need it
+    """Create the catalogue's missing topics, as they were deployed.
 
+    With --brokers and no deployed stack, it reads them from schemas/.
+    """
     consent = Consent(dry_run=dry_run, yes=yes)
     connection = context.connect(ctx)
     existing = connection.cluster.metadata(deadline()).topics
-    deployed = {topic.name: topic for topic in declared.read(context.stack(ctx).resources).deployed_topics}
+    wanted = context.catalogue_contents(ctx).topics
     admin = connection.admin_client()
 
     def create_topic(name: str) -> None:
-        topic = deployed[name]
+        topic = wanted[name]
         alter_topics.create(admin, name, topic.partitions, topic.replicas, topic.config, dry_run=dry_run)
 
-    missing = sorted(deployed.keys() - existing)
+    missing = sorted(wanted.keys() - existing)
     consent.each("created", "would create", missing, create_topic)
     if options.output is not Form.JSON and (consent.acts or not missing):
-        typer.echo(f"all {len(deployed)} topics of the catalogue are there")
+        typer.echo(f"all {len(wanted)} topics of the catalogue are there")
 
 
 def _brief(topic: TopicMetadata) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """Finds, checks and registers subjects in a Schema Registry."""
 
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -9,7 +9,7 @@ from messaging import languages
 from messaging.errors import CommandError, SchemaError, unknown
 from messaging.languages.interface import Language, Schema
 from messaging.registry import changes
-from messaging.registry.check import refusal, registered_references, subject_from_inputs
+from messaging.registry.check import find_version, refusal, registered_references
 from messaging.registry.client import RegisteredSchema, RegistryClient
 from messaging.registry.other_level import level_command
 from messaging.registry.reading import message_of, with_types
@@ -30,12 +30,30 @@ def resolve(registry: RegistryClient, name: str, *, new: bool = False) -> str:
     return name
 
 
-def register_missing(
-    registry: RegistryClient, inputs: Iterable[Mapping[str, Any]], *, dry_run: bool = False
-) -> set[str]:
-    """Register the deployed subjects that the registry lacks, and return their names."""
+def refuse_unregistrable(registry: RegistryClient, wanted: Iterable[Subject]) -> None:
+    """Raise an error if the registry would refuse a new subject, or has one without the wanted schema."""
     registered = registry.subjects()
-    missing = [subject for subject in map(subject_from_inputs, inputs) if subject.name not in registered]
+    faults = []
+    for subject in wanted:
+        if subject.name not in registered:
+            faults += filter(None, [refusal(registry, subject)])
+            continue
+        references = registered_references(registry, subject)
+        if references is None or not find_version(registry, subject, references):
+            faults.append(
+                f"the registry has {subject.name}, but not with the catalogue's schema. Deploy the stack "
+                "that manages it; or in a registry for tests, remove it with `messaging schema delete`"
+            )
+    if faults:
+        raise CommandError("\n".join([*faults, "nothing was registered"]))
+
+
+def register_missing(
+    registry: RegistryClient, wanted: Iterable[Subject], *, dry_run: bool = False
+) -> set[str]:
+    """Register the subjects that the registry lacks, and return their names."""
+    registered = registry.subjects()
+    missing = [subject for subject in wanted if subject.name not in registered]
     if not dry_run:
         for subject in missing:
             changes.register(registry, subject, as_newest=False)

@@ -284,6 +284,8 @@ class StackContainers:
         names = [self.owner.full_name(name, roles) for name in names]
         if unknown := sorted(set(names) - roles.keys()):
             raise CommandError(f"there is no container {', '.join(unknown)}. There are: {', '.join(roles)}")
+        if not (names := names or [name for name in roles if roles[name] in KAFKA_ROLES]):
+            raise CommandError(f"there are no Kafka nodes here: run `pulumi up --stack {self.stack}`")
 
         def lines(name: str) -> Iterator[LogLine]:
             client = self.engine(name).client
@@ -291,7 +293,7 @@ class StackContainers:
                 time, _, text = line.decode(errors="replace").rstrip("\n").partition(" ")
                 yield time, name, text
 
-        return {name: lines(name) for name in names or [name for name in roles if roles[name] in KAFKA_ROLES]}
+        return {name: lines(name) for name in names}
 
     def remove(self, items: Sequence[DockerObject]) -> None:
         """Removes objects: all containers gracefully, then what they used, volumes with their data."""

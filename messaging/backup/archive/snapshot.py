@@ -88,6 +88,12 @@ def plan(connection: ClusterConnection, file: Path, chosen: Sequence[str]) -> di
 
 def _check_names(connection: ClusterConnection, chosen: Sequence[str]) -> None:
     platform, cluster = connection
+    if not chosen and not _wanted(cluster.metadata(Deadline(_SECONDS)).topics, (), platform.topics):
+        hidden = ", and that the login has rights on them" if cluster.login else ""
+        raise CommandError(
+            f"nothing was saved: {platform.name} has no topics but internal ones. "
+            f"Check that this is the cluster with your topics{hidden}"
+        )
     for name in chosen:
         lookup.topic(cluster, name)
         if name.startswith(contents.OF_SERVICES) and name not in platform.topics:

@@ -84,6 +84,18 @@ class RestoreJob:
         self.occupied: dict[str, list[Overlap]] = {}
         self.scope = Scope(names=self.names, parts=self.parts, is_whole=self._is_whole)
 
+    def is_empty(self) -> bool:
+        """Whether the backup has nothing of the chosen parts and topics."""
+        has_part = {
+            "topics": self.names,
+            "records": self.names,
+            "quotas": self.source.quotas,
+            "schemas": self.source.subjects or self.source.deleted,
+            "offsets": self.source.share_groups
+            or any(row[0] in self.names.values() for rows in self.source.groups.values() for row in rows),
+        }
+        return not any(has_part[part] for part in self.parts)
+
     def _saved_as(self, name: str) -> SavedTopic:
         """Return a topic's saved content. A renamed copy gets no offsets: groups read the live topic."""
         saved = self.source.topic(self.names[name])

@@ -106,6 +106,14 @@ class Replay:
         """Whether the filter has a range of offsets, and no queue has a dead letter in it."""
         return bool(self._filter.offset) and not any(self._ranges.values())
 
+    def matches_any(self) -> bool:
+        """Whether the filter matches a dead letter, also one that was replayed or dismissed earlier."""
+        names = {queue.name for queue in self._queues}
+        return bool(self.done_before) or any(
+            record.topic in names and self._is_chosen(record)
+            for record, _ in queues.everything(self._cluster, self._stream.name)
+        )
+
     def plan(self) -> Counter[ReplayOutcome]:
         """Count what `run` would do, and change nothing."""
         payloads = self._payloads()

@@ -90,7 +90,7 @@ def test_dead_letters_are_chosen_by_position_and_dismissed_ones_are_never_replay
     assert purge() == (0, [f"{queue} 0:0"])
     messaging("dlq", "dismiss", stream, "--offset", ":3", "--execute")
     assert purge() == (3, [f"{queue} 0:3"])
-    messaging("dlq", "dismiss", stream, "--where", "no such device", "--execute")
+    messaging("dlq", "dismiss", stream, "--where", "no such device", "--execute", fails=True)
     letters.write(platform, stream, 1)
     messaging("dlq", "dismiss", stream, "--offset", "4", "--execute")
     messaging("dlq", "replay", stream, "--execute")

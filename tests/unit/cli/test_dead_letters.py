@@ -43,12 +43,13 @@ def dlq(monkeypatch):
     monkeypatch.setattr(ledger, "read", lambda *_, **__: ledger.QueueLedger("id", {PARTITION: done}))
     monkeypatch.setattr(consume, "scan", scan)
     monkeypatch.setattr(replay, "scan", scan)
+    monkeypatch.setattr(queues, "scan", scan)
     monkeypatch.setattr(queues, "readers", lambda *_, **__: queues.Readers())
     monkeypatch.setattr(replay, "settings_of", MagicMock())
 
-    def run(verb, offset, form=output.Form.TABLE):
+    def run(verb, offset, form=output.Form.TABLE, filters=()):
         monkeypatch.setattr(output.options, "output", form)
-        words = [verb, "orders", "--offset", offset]
+        words = [verb, "orders", "--offset", offset, *filters]
         return CliRunner().invoke(dead_letters.app, words, catch_exceptions=False)
 
     return run
@@ -88,7 +89,13 @@ def test_a_backward_range_is_refused(dlq, verb, offset):
         dlq(verb, offset)
 
 
-@pytest.mark.parametrize("verb", VERBS)
-def test_an_empty_range_is_named(dlq, verb):
-    assert "500:501" in dlq(verb, "500:501").stderr
-    assert "5:6" not in dlq(verb, "5:6").stderr
+def test_an_empty_range_is_named(dlq):
+    assert "500:501" in dlq("show", "500:501").stderr
+    assert "5:6" not in dlq("show", "5:6").stderr
+
+
+@pytest.mark.parametrize("verb", ["replay", "dismiss"])
+@pytest.mark.parametrize(("offset", "filters"), [("500:501", ()), ("", ("--where", "timeout"))])
+def test_a_filter_that_matches_no_dead_letter_is_an_error(dlq, verb, offset, filters):
+    with pytest.raises(CommandError, match="none of the 9 dead letters"):
+        dlq(verb, offset, filters=filters)

@@ -5,10 +5,13 @@ import threading
 from contextlib import nullcontext
 from types import SimpleNamespace
 
+import pytest
 from typer.testing import CliRunner
 
 from messaging.cli import containers, context
 from messaging.cli.main import app
+from messaging.errors import CommandError
+from messaging.stack.containers import StackContainers
 from tests.support import signals
 from tests.support.harness import wait_for
 
@@ -32,3 +35,10 @@ def test_following_ends_at_a_ctrl_c_that_reaches_another_thread(monkeypatch):
 
     assert (result.exit_code, container_ended.is_set()) == (130, False)
     command_ended.set()
+
+
+def test_logs_of_a_stack_without_containers_are_an_error():
+    nothing = SimpleNamespace(items=list, stack="dev")
+
+    with pytest.raises(CommandError, match="pulumi up"):
+        StackContainers.logs(nothing, (), since=0, follow=False)

@@ -60,6 +60,25 @@ def test_the_offsets_of_a_running_consumer_stay(run, kafka, line):
         run(line)
 
 
+@pytest.mark.parametrize("consent", ["--dry-run", "--yes"])
+@pytest.mark.parametrize("line", ["group delete billing", "group delete billing -t orders"])
+@pytest.mark.parametrize(("kind", "state"), [("streams", "stable"), ("consumer", "preparing rebalance")])
+def test_a_dry_run_refuses_a_running_group_whose_assignments_are_unknown(
+    run, kafka, consent, line, kind, state
+):
+    kafka.found_groups = [Group(id="billing", state=state, kind=kind)]
+
+    with pytest.raises(MessagingError, match="stop them first"):
+        run(f"{line} {consent}")
+
+
+def test_a_backup_of_a_cluster_without_topics_is_refused(run, kafka, tmp_path):
+    kafka.topics.clear()
+
+    with pytest.raises(MessagingError, match="no topics"):
+        run(f"backup create {tmp_path / 'empty.backup'} --dry-run")
+
+
 def test_offsets_are_not_copied_to_a_running_group(run, kafka):
     member = Member(id="1", client_id="reader", host="", assigned=(ORDERS,))
     kafka.found_groups = [

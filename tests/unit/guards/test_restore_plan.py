@@ -40,6 +40,8 @@ def test_restore_changes_the_cluster_only_with_execute(restore, store, kafka):
         ("--only topics,record", "there is no part record"),
         ("--exclude order", "the backup has no topic order"),
         ("-t _schemas", "internal topics are not restored"),
+        ("--only quotas", "the backup has no quotas"),
+        ("--exclude orders", "the backup has no topics"),
         ("--only records", "there is no topic orders"),
         ("--only offsets -t orders:copy", "copy gets no offsets"),
     ],
@@ -159,6 +161,19 @@ def test_messages_past_their_retention_are_announced_and_kept_with_keep_old(rest
     restore("--keep-old", "--execute")
     assert kafka.settings["orders"]["retention.ms"] == "-1"
     assert "message.timestamp.before.max.ms" not in kafka.settings["orders"]
+
+
+def test_plan_with_keep_old_does_not_also_promise_to_leave_the_retention(restore, store, kafka):
+    save(store, config={"retention.ms": "9000"})
+    kafka.add_topic("orders")
+    kafka.settings["orders"] = {"retention.ms": "1000", "message.timestamp.before.max.ms": "1000", "a.b": "1"}
+
+    plan = restore("--keep-old").stdout.splitlines()
+
+    assert any("set retention.ms=-1" in line for line in plan)
+    left = "\n".join(line for line in plan if "leave orders" in line)
+    assert "a.b=1" in left
+    assert ".ms=" not in left
 
 
 def test_old_messages_of_a_topic_that_is_only_compacted_are_not_announced_as_lost(restore, store, kafka):

@@ -1,0 +1,91 @@
+"""Finds the topics and subjects that `create-iot-topics` and `register-iot-schemas` are to provide.
+
+They are those of the stack's last update. A cluster that is named by its address, as in an application's CI,
+needs no deployed stack: it then gets those of the catalogue's files.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from messaging.errors import CommandError
+from messaging.registry.check import subject_from_inputs
+from messaging.registry.subject import Subject
+from messaging.stack import Stack, declared
+from messaging.stack.state_file import find_project
+from messaging.streams import catalogue, catalogue_stacks, model
+from messaging.streams.catalogue_keys import ENVIRONMENTS
+from messaging.workspace.stack_files import short_name
+
+_SCHEMAS = "schemas"
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class WantedTopic:
+    """The size and settings of a topic."""
+
+    partitions: int
+    replicas: int | None
+    """None for the cluster's default."""
+    config: Mapping[str, str]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Contents:
+    """What a cluster and its registry should have."""
+
+    topics: Mapping[str, WantedTopic]
+    subjects: tuple[Subject, ...]
+    """Each comes after the subjects that it references."""
+    is_deployed: bool
+
+
+def find(name: str, platform: str, *, is_by_address: bool) -> Contents:
+    """Return the contents for the stack with this `name`. They have at least one topic."""
+    if is_by_address and Path(_SCHEMAS, catalogue.FILE).is_file() and not _is_in_project():
+        return _of_files(Path.cwd(), name, "")
+    stack = Stack(find_project(), name, platform)
+    deployed = declared.read(stack.resources)
+    if deployed.deployed_topics:
+        topics = {
+            topic.name: WantedTopic(partitions=topic.partitions, replicas=topic.replicas, config=topic.config)
+            for topic in deployed.deployed_topics
+        }
+        subjects = tuple(map(subject_from_inputs, deployed.subject_inputs))
+        return Contents(topics=topics, subjects=subjects, is_deployed=True)
+    # On the stack's cluster, the first update would refuse topics that it has not created.
+    if not (is_by_address and (stack.folder / _SCHEMAS / catalogue.FILE).is_file()):
+        raise CommandError(f"the stack {name} has not deployed any topic yet. Run `pulumi up --stack {name}`")
+    return _of_files(stack.folder, short_name(name), str(stack.config.get("environment") or ""))
+
+
+def _is_in_project() -> bool:
+    try:
+        find_project()
+    except CommandError:
+        return False
+    return True
+
+
+def _of_files(project: Path, stack: str, environment: str) -> Contents:
+    whole = catalogue.load(project / _SCHEMAS)
+    environment = environment or whole.stacks.get(stack, stack)
+    if environment not in ENVIRONMENTS:
+        known = ", ".join(dict.fromkeys((*ENVIRONMENTS, *whole.stacks)))
+        raise CommandError(f"the catalogue has no sizes for {environment}. Give --stack one of: {known}")
+    part = catalogue_stacks.for_stack(whole, stack, environment)
+    if not part.entries:
+        raise CommandError(
+            f"the catalogue has no stream or topic for the stack {stack}. Name another --stack"
+        )
+    topics = {}
+    for entry in part.entries:
+        size = entry.sizes[environment]
+        # Unless the entry states them, the cluster's defaults apply: it may have one broker, or many.
+        unstated = () if size.min_insync_replicas else ("min.insync.replicas",)
+        for topic in model.topics(entry, environment, min_insync_replicas=1, replication_factor=1):
+            config = {key: value for key, value in topic.config.items() if key not in unstated}
+            topics[topic.name] = WantedTopic(
+                partitions=topic.partitions, replicas=size.replicas, config=config
+            )
+    return Contents(topics=topics, subjects=part.registered, is_deployed=False)
