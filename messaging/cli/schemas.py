@@ -242,7 +242,7 @@ def register_iot_schemas(ctx: typer.Context, dry_run: DryRun = False, yes: Yes =
     if not contents.subjects:
         name = context.target(ctx).stack
         raise CommandError(
-            f"the stack {name} has not deployed any schema. If it has streams, run `pulumi up --stack {name}`"
+            f"the stack {name} has deployed no schema: it has only plain topics, or is not fully deployed"
             if contents.is_deployed
             else f"there is nothing to register: the catalogue has no schema for the stack {name}"
         )

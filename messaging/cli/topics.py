@@ -15,7 +15,7 @@ from messaging.cli import context, output
 from messaging.cli.command_groups import verbs
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Form, Internal, TopicName, TopicNames, options
-from messaging.errors import CommandError, MessagingError
+from messaging.errors import CommandError, MessagingError, unknown
 from messaging.operations import topics
 from messaging.stack.connection import ClusterConnection
 from messaging.texts import spellings
@@ -122,7 +122,12 @@ def create(
     metadata = connection.cluster.metadata(deadline())
     settings = _assignments(config)
     admin = connection.admin_client()
-    from messaging.operations import topic_settings  # `topic list` starts sooner without it
+    from messaging.operations import topic_settings  # `topic list` starts sooner without them
+    from messaging.streams.catalogue_names import collisions
+
+    # A dry run asks Kafka about each topic alone.
+    if pairs := "; ".join(" and ".join(pair) for pair in collisions(names)):
+        raise CommandError(f"Kafka refuses names that differ only in `.` and `_`: {pairs}. Rename one")
 
     def create_topic(name: str) -> None:
         copies = replicas
@@ -215,6 +220,11 @@ def config_(
     """Show a topic's settings, or change them."""
     _, cluster = connection = context.connect(ctx)
     lookup.topic(cluster, name)
+    entries = cluster.topic_config(name, deadline())
+    known = [entry.name for entry in entries]
+    # Kafka resets any name without a word, and the meant setting would stay.
+    if misspelled := [setting for setting in unset or () if setting not in known]:
+        raise unknown("setting", misspelled[0], known)
     if change or unset:
         planned = _plan_change(connection, name, _assignments(change) | dict.fromkeys(unset or ()))
         changes = planned.settings
@@ -224,7 +234,6 @@ def config_(
             "\n".join(_configure(connection, name, changes, dry_run=dry_run)), topic=name, settings=changes
         )
         return
-    entries = cluster.topic_config(name, deadline())
     shown = [entry for entry in entries if every or not entry.default]
     output.show([{"setting": entry.name, "value": entry.value, "source": entry.source} for entry in shown])
 

@@ -12,6 +12,7 @@ from messaging.errors import CommandError
 from messaging.registry.check import subject_from_inputs
 from messaging.registry.subject import Subject
 from messaging.stack import Stack, declared
+from messaging.stack.connection import not_deployed
 from messaging.stack.state_file import find_project
 from messaging.streams import catalogue, catalogue_stacks, model
 from messaging.streams.catalogue_keys import ENVIRONMENTS
@@ -55,7 +56,7 @@ def find(name: str, platform: str, *, is_by_address: bool) -> Contents:
         return Contents(topics=topics, subjects=subjects, is_deployed=True)
     # On the stack's cluster, the first update would refuse topics that it has not created.
     if not (is_by_address and (stack.folder / _SCHEMAS / catalogue.FILE).is_file()):
-        raise CommandError(f"the stack {name} has not deployed any topic yet. Run `pulumi up --stack {name}`")
+        raise not_deployed(name)
     return _of_files(stack.folder, short_name(name), str(stack.config.get("environment") or ""))
 
 

@@ -33,7 +33,7 @@ def resolve(registry: RegistryClient, name: str, *, new: bool = False) -> str:
 def refuse_unregistrable(registry: RegistryClient, wanted: Iterable[Subject]) -> None:
     """Raise an error if the registry would refuse a new subject, or has one without the wanted schema."""
     registered = registry.subjects()
-    faults = []
+    faults: list[str] = []
     for subject in wanted:
         if subject.name not in registered:
             faults += filter(None, [refusal(registry, subject)])

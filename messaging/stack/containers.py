@@ -285,7 +285,7 @@ class StackContainers:
         if unknown := sorted(set(names) - roles.keys()):
             raise CommandError(f"there is no container {', '.join(unknown)}. There are: {', '.join(roles)}")
         if not (names := names or [name for name in roles if roles[name] in KAFKA_ROLES]):
-            raise CommandError(f"there are no Kafka nodes here: run `pulumi up --stack {self.stack}`")
+            raise CommandError(f"found no Kafka node here. `messaging health --stack {self.stack}` says why")
 
         def lines(name: str) -> Iterator[LogLine]:
             client = self.engine(name).client

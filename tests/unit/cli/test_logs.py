@@ -40,5 +40,5 @@ def test_following_ends_at_a_ctrl_c_that_reaches_another_thread(monkeypatch):
 def test_logs_of_a_stack_without_containers_are_an_error():
     nothing = SimpleNamespace(items=list, stack="dev")
 
-    with pytest.raises(CommandError, match="pulumi up"):
+    with pytest.raises(CommandError, match="no Kafka node"):
         StackContainers.logs(nothing, (), since=0, follow=False)

@@ -72,6 +72,15 @@ def test_a_dry_run_refuses_a_running_group_whose_assignments_are_unknown(
         run(f"{line} {consent}")
 
 
+@pytest.mark.parametrize(
+    ("line", "named"),
+    [("topic config orders --unset retention.m", "retention.ms"), ("topic create a.b a_b", "a_b")],
+)
+def test_a_dry_run_does_not_promise_what_kafka_would_ignore_or_refuse(run, line, named):
+    with pytest.raises(MessagingError, match=named):
+        run(f"{line} --dry-run")
+
+
 def test_a_backup_of_a_cluster_without_topics_is_refused(run, kafka, tmp_path):
     kafka.topics.clear()
 
