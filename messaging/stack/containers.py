@@ -25,7 +25,7 @@ from messaging.kafka.node_findings import MOUNT_ADVICE, not_started
 from messaging.kafka.protocol import Address, NodeError
 from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.stack import state as states
-from messaging.stack import stop_order
+from messaging.stack import stop_order, taken_ports
 from messaging.stack.engines import DockerEngine
 from messaging.stack.state import DockerObject, StackState
 from messaging.waiting import until
@@ -252,6 +252,8 @@ class StackContainers:
         except docker.errors.APIError as error:
             if folder := data_folders.missing_folder(str(error.explanation)):
                 return folder
+            if problem := taken_ports.problem(client, name, str(error.explanation), self.engine(name).host):
+                raise CommandError(problem) from None
             raise
         return ""
 

@@ -4,6 +4,7 @@ import threading
 from types import SimpleNamespace
 
 import pytest
+from docker.errors import APIError
 
 from messaging.errors import CommandError
 from messaging.stack import containers, stop_order
@@ -34,6 +35,29 @@ def test_brokers_stop_last_with_their_own_grace_and_start_first(on_host, engine)
 
     stopped = [("stop", name, "45") for name in names]
     assert engine.calls == stopped + [("start", name) for name in reversed(names)]
+
+
+@pytest.mark.parametrize(
+    ("error", "published", "advice"),
+    [
+        ("Bind for 127.0.0.1:9092 failed: port is already allocated", 9092, "docker stop other"),
+        ("Bind for :::9092 failed: port is already allocated", 9092, "docker stop other"),
+        ("listen tcp4 0.0.0.0:9092: bind: address already in use", 80, "ss -ltnp"),
+        ("bind host port for 127.0.0.1:9092:172.19.0.2:19092/tcp: address already in use", 80, "ss -ltnp"),
+    ],
+)
+def test_start_names_a_taken_port_and_what_has_it(on_host, engine, error, published, advice):
+    def refuse(_):
+        raise APIError("500", explanation=f"driver failed programming external connectivity: {error}")
+
+    other = {"Names": ["/other"], "Labels": {}, "Ports": [{"PublicPort": published}]}
+    listed = [*engine.containers(), other]
+    engine.containers = lambda **_: listed
+    engine.start = refuse
+    engine.states["kafka-dev"] = STOPPED
+
+    with pytest.raises(CommandError, match=f"kafka-dev .*port 9092 .*{advice}"):
+        on_host.start(["kafka-dev"])
 
 
 @pytest.mark.parametrize("known", [[], [docker(CONTAINER, "kafka-dev", "broker") | {"id": "elsewhere"}]])
