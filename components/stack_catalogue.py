@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pulumi
 
+from components.dynamic import provider
 from components.runtime import deployed
 from messaging.conventions import tokens
 from messaging.streams import catalogue_stacks, catalogue_warnings
@@ -16,6 +17,7 @@ def select(catalogue: Catalogue, folder: Path, project: Path, environment: str) 
     catalogue_stacks.refuse_misspelled(catalogue, stack, environment, catalogue_warnings.stacks_of(project))
     for warning in catalogue_warnings.find(catalogue, folder, project):
         pulumi.log.warn(warning)
+    provider.entry_files.update(catalogue.files)
     return catalogue_stacks.for_stack(catalogue, stack, environment)
 
 

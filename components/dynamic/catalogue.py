@@ -8,6 +8,7 @@ import hashlib
 import json
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
@@ -19,6 +20,7 @@ from messaging.registry.check import find_version, is_version, refusal, subject_
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError
 from messaging.registry.reverts import how_to_delete
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
+from messaging.texts.phrases import entry_file, first_few, phrase
 from messaging.texts.text import short_list
 
 REGISTRY_MUST_ANSWER = "registryMustAnswer"
@@ -39,6 +41,7 @@ class CatalogueCheckProvider(EmptyProvider):
     """Does all its work in its check."""
 
     id_format = "catalogue"
+    names_entries = True
     check_only = (REGISTRY_MUST_ANSWER, PLATFORM, IN_CLUSTER, ELSEWHERE, UNJUDGED, PENDING, stopped.KEPT)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
@@ -81,22 +84,22 @@ def _losses(olds: Mapping[str, Any], news: Mapping[str, Any]) -> list[str]:
         if gone and (name in deleted or {*gone} <= deleted):
             notify(f"deleting {', '.join(gone)} with all messages, as {consent} allows")
     elsewhere = news.get(ELSEWHERE, {})
-    streams = []
+    streams = {}
     for name, old_queues in before.items():
         if name in after or name in deleted:
             continue
         if name in elsewhere:
-            streams.append(left_out_refusal(name, elsewhere[name]))
+            streams[name] = left_out_refusal(name, elsewhere[name])
         else:
-            streams.append(removal_refusal(name, platform, noun="stream" if old_queues else "topic"))
-    queues = [
-        queue_refusal(queue, name, platform)
+            streams[name] = removal_refusal(name, platform, noun="stream" if old_queues else "topic")
+    queues = {
+        queue: queue_refusal(queue, name, platform)
         for name in before
         if name in after
         for queue in before[name]
         if queue not in after[name] and queue not in deleted
-    ]
-    return streams + queues
+    }
+    return first_few(streams) + first_few(queues)
 
 
 def removal_refusal(name: str, platform: str, *, noun: str = "topic") -> str:
@@ -111,10 +114,12 @@ def removal_refusal(name: str, platform: str, *, noun: str = "topic") -> str:
 
 def left_out_refusal(name: str, item: str) -> str:
     """Refuse the unconfirmed deletion of an entry that other stacks keep. ``item`` is NAME@STACK."""
-    return (
+    return phrase(
         f"the list `stacks` of {name} leaves out this stack, so it would be removed here with all its "
-        f"messages. Add {item.partition('@')[2]} to that list; or to keep it outside of this stack, run "
-        f"`messaging topic release {name}`; or if the messages may go, add {item} to {_consent('')}"
+        f"messages. Add {item.partition('@')[2]} to that list in ",
+        replace(entry_file(name), is_catalogue=False),
+        "; or to keep it outside of this stack, run "
+        f"`messaging topic release {name}`; or if the messages may go, add {item} to {_consent('')}",
     )
 
 

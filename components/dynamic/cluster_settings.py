@@ -46,6 +46,7 @@ class ClusterSettingsProvider(EmptyProvider):
 
     id_format = "settings"
     ignored_inputs = ("nodes", "clusterId")
+    names_entries = True
     check_only = (
         PREVIEWING,
         "partitions",

@@ -23,7 +23,7 @@ from messaging.security import aws, oauth_settings
 from messaging.security.credentials import Account, Credentials, PasswordAccount
 from messaging.streams import age_limit, overruled
 from messaging.streams.catalogue_names import collision_message, collisions
-from messaging.texts.phrases import CATALOGUE_FILE, join_phrases, phrase, stack_key, unless_stream
+from messaging.texts.phrases import entry_file, first_few, join_phrases, phrase, stack_key, unless_stream
 
 ANSWER_SECONDS = 10.0
 """Timeout of each request; hosted clusters may be far away."""
@@ -58,6 +58,7 @@ class ExistingIdentityProvider(EmptyProvider):
     id_format = "{clusterId}"
     # Only the next check reads this input, and Pulumi stores new inputs even without an update.
     ignored_inputs = ("overruled",)
+    names_entries = True
     check_only = (*_ASKED, RECORDED, kafka_drift.CHANGES)
 
     def check_inputs(self, olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
@@ -224,25 +225,28 @@ def _conflicts(live: ExistingTopics, wanted: _Topics, known: set[str]) -> Iterat
             unless_stream("the list "),
             stack_key("kafka.adopt"),
             ". If they are somebody else's, rename the streams in ",
-            CATALOGUE_FILE,
+            entry_file(*unmanaged),
         )
+    partitions = {}
+    replicas = {}
     for name in sorted(live.topics.keys() & wanted.keys() & known):
         actual = live.topics[name]
         size = wanted[name].size
         if actual.partitions > size.partitions:
-            yield phrase(
+            partitions[name] = phrase(
                 f"the topic {name} has {actual.partitions} partitions and would have {size.partitions}: "
                 "Kafka cannot remove any. Set its stream's partitions in ",
-                CATALOGUE_FILE,
+                entry_file(name),
                 f" to {actual.partitions}",
             )
         if actual.replicas != size.replicas:
-            yield phrase(
+            replicas[name] = phrase(
                 f"the topic {name} has {actual.replicas} replicas and would have {size.replicas}. Set its "
                 "stream's replicas in ",
-                CATALOGUE_FILE,
+                entry_file(name),
                 f" to {actual.replicas}, or have the cluster's operators change them first",
             )
+    yield from (*first_few(partitions), *first_few(replicas))
 
 
 def _absent(live: ExistingTopics, adopted: list[str], deployed: Collection[str]) -> Iterator[str]:
@@ -301,7 +305,7 @@ def _quota_conflicts(live: ExistingTopics, new: set[str]) -> Iterator[str]:
         yield phrase(
             f"the cluster already has quotas that this stack did not create: {', '.join(sorted(taken))}. "
             "Take them out of `quotas` in ",
-            CATALOGUE_FILE,
+            entry_file(*(f"quota of {client}" for client in sorted(taken))),
             ", or have them removed there first",
         )
 
@@ -329,10 +333,16 @@ def _refused(controller: Address, new: _Topics, kept: _Topics) -> Iterator[str]:
     """Yield the cluster's objections to new topics, and to the settings of existing ones."""
     # Kafka compares a new name with existing topics only.
     yield from (collision_message(*pair) for pair in collisions(new))
-    for name, reason in wanted_topics.refused_topics(controller, new, timeout=ANSWER_SECONDS):
-        yield _with_remedy(f"the cluster would not create the topic {name}: {reason}")
-    for name, reason in wanted_topics.refused_settings(controller, kept, timeout=ANSWER_SECONDS):
-        yield _with_remedy(f"the cluster would not take the settings of the topic {name}: {reason}")
+    for verb, refused in (
+        ("create", wanted_topics.refused_topics(controller, new, timeout=ANSWER_SECONDS)),
+        ("take the settings of", wanted_topics.refused_settings(controller, kept, timeout=ANSWER_SECONDS)),
+    ):
+        yield from first_few(
+            {
+                name: _with_remedy(f"the cluster would not {verb} the topic {name}: {reason}")
+                for name, reason in refused
+            }
+        )
 
 
 def _with_remedy(refusal: str) -> str:

@@ -24,7 +24,7 @@ from messaging.errors import MessagingError
 from messaging.kafka.findings import with_stack
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login
-from messaging.texts.phrases import for_any_program
+from messaging.texts.phrases import for_any_program, with_entry_files
 
 # Pulumi waits for the program and the providers' process to exit: skip their final garbage collection.
 atexit.register(gc.freeze)
@@ -51,6 +51,10 @@ platforms: dict[str, str] = {}
 """In the program: the name of each KafkaPlatform, by the prefix of its resources' logical names."""
 _STACK, _PLATFORM = "stackName", "platformName"
 """Inputs that every check removes. The SDK does not tell a provider a resource's stack or platform."""
+entry_files: dict[str, str] = {}
+"""The included file of each catalogue entry: in the program, and after a check in the providers' process."""
+_ENTRY_FILES = "entryFiles"
+"""An input that every check removes, so that an entry can move to another file without a change."""
 _run: dict[str, str] = {}
 """In the providers' process, which serves one run: the stack's name, once any resource was checked."""
 _platform_of: dict[str, str] = {}
@@ -105,6 +109,8 @@ class EmptyProvider(dynamic.ResourceProvider):
     """Inputs whose change causes no update."""
     check_only: ClassVar[Collection[str]] = ()
     """Inputs that only the check needs; they are not stored in the state."""
+    names_entries: ClassVar[bool] = False
+    """Whether its messages say in which file to change an entry of the catalogue."""
 
     def resource_id(self, props: Any) -> str:
         """Return the resource's id."""
@@ -119,6 +125,7 @@ class EmptyProvider(dynamic.ResourceProvider):
             _run[_STACK] = stack
         if (platform := news.pop(_PLATFORM, "")) and "clusterId" in news:
             _platform_of[str(news["clusterId"])] = platform
+        entry_files.update(news.pop(_ENTRY_FILES, {}))
         if news.pop(IN_STATE, False) and not _olds:
             return dynamic.CheckResult(news, [dynamic.CheckFailure("", _WITHOUT_OLDS)])
         if news.pop(_MAY_HAVE_STAND_IN, False) and has_stand_in(news):
@@ -176,6 +183,8 @@ class DynamicResource(dynamic.Resource):
         inputs = {**inputs, _STACK: pulumi.get_stack()}
         if prefixes := [prefix for prefix in platforms if name.startswith(prefix)]:
             inputs = {**inputs, _PLATFORM: platforms[max(prefixes, key=len)]}
+        if entry_files and self.provider.names_entries:
+            inputs = {**inputs, _ENTRY_FILES: dict(entry_files)}
         if stand_ins and pulumi.runtime.is_dry_run():
             inputs = {**inputs, _MAY_HAVE_STAND_IN: True}
         # The SDK stores the provider in Python's default protocol, which would differ between operators.
@@ -212,7 +221,7 @@ def stack_name() -> str:
 
 
 def _completed(message: str, platform: str) -> str:
-    return with_stack(for_any_program(message), stack_name(), platform)
+    return with_stack(for_any_program(with_entry_files(message, entry_files)), stack_name(), platform)
 
 
 def notify_waiting(what: str, seconds: float, reason: str) -> None:
@@ -257,7 +266,7 @@ def notify_once(message: str) -> None:
 
 def notify(message: str) -> None:
     """Show a line to the user: Pulumi forwards what a provider's process prints."""
-    notify_verbatim(with_stack(message, stack_name()))
+    notify_verbatim(with_stack(with_entry_files(message, entry_files), stack_name()))
 
 
 def notify_verbatim(message: str) -> None:

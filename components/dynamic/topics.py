@@ -15,7 +15,7 @@ from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.kafka.shrinking import PARTITIONS, REPLICAS, Shrink
 from messaging.kafka.wanted_topics import Size, WantedTopic
-from messaging.texts.phrases import CATALOGUE_FILE, override_example, phrase, stack_key, unless_stream
+from messaging.texts.phrases import entry_file, first_few, override_example, phrase, stack_key, unless_stream
 from messaging.texts.text import short_list
 
 LOOK_SECONDS = 2.0
@@ -100,17 +100,19 @@ def refusals(props: Mapping[str, Any], brokers: Brokers = None) -> list[str]:
         }
         new = {name: topic for name, topic in topics.items() if name not in counts}
         kept = {name: topic for name, topic in topics.items() if name in counts}
-        refused += [
-            phrase(
-                f"Kafka refuses the topic {name}: {reason}. Correct ",
-                unless_stream("its stream in "),
-                CATALOGUE_FILE,
-            )
-            for name, reason in (
-                *wanted_topics.refused_topics(address, new, timeout=timeout),
-                *wanted_topics.refused_settings(address, kept, timeout=timeout),
-            )
-        ]
+        refused += first_few(
+            {
+                name: phrase(
+                    f"Kafka refuses the topic {name}: {reason}. Correct ",
+                    unless_stream("its stream in "),
+                    entry_file(name),
+                )
+                for name, reason in (
+                    *wanted_topics.refused_topics(address, new, timeout=timeout),
+                    *wanted_topics.refused_settings(address, kept, timeout=timeout),
+                )
+            }
+        )
     except NodeError:
         refused = refused or _shorter_than_recorded(props, brokers)
     return refused
@@ -136,17 +138,21 @@ def _without_broker(props: Mapping[str, Any], changed: list[str], brokers: Broke
 
 def shrinking(present: Mapping[str, int], wanted: Mapping[str, int], overrides: Collection[str]) -> list[str]:
     """A refusal for each topic that has more partitions than wanted, unless an override allows it."""
-    return [
-        phrase(
-            f"topic {topic} has {count} partitions and would have {wanted[topic]}: Kafka cannot take any "
-            f"away, so the topic would be deleted with its messages. Give its stream {count} partitions, in ",
-            CATALOGUE_FILE,
-            f", and run `pulumi up --refresh`. If the messages may go: `messaging topic delete {topic}`, "
-            "then `pulumi up --refresh`",
-        )
-        for topic, count in sorted(present.items())
-        if count > wanted[topic] and not Shrink(topic, PARTITIONS, count, wanted[topic]).is_allowed(overrides)
-    ]
+    return first_few(
+        {
+            topic: phrase(
+                f"topic {topic} has {count} partitions and would have {wanted[topic]}: Kafka cannot take any "
+                f"away, so the topic would be deleted with its messages. Give its stream {count} "
+                "partitions, in ",
+                entry_file(topic),
+                f", and run `pulumi up --refresh`. If the messages may go: `messaging topic delete {topic}`, "
+                "then `pulumi up --refresh`",
+            )
+            for topic, count in sorted(present.items())
+            if count > wanted[topic]
+            and not Shrink(topic, PARTITIONS, count, wanted[topic]).is_allowed(overrides)
+        }
+    )
 
 
 def stale_state_refusals(present: Mapping[str, Size], recorded: RecordedSizes) -> list[str]:
@@ -204,7 +210,7 @@ def fewer_replicas(
             yield phrase(
                 f"topic {first.topic} has {before} replicas and would have {after}{alike}: fewer brokers "
                 f"would have each message. Give its stream {before} replicas, in ",
-                CATALOGUE_FILE,
+                entry_file(*(shrink.topic for shrink in refused)),
                 ". If you want this change, allow it for each topic: ",
                 override_example(first.override),
             )

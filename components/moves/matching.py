@@ -12,6 +12,7 @@ from typing import Any
 from pulumi.runtime import rpc
 
 from components.dynamic.catalogue import left_out_refusal, queue_refusal, removal_refusal
+from components.dynamic.provider import entry_files
 from components.moves import platforms
 from components.moves.inventory import PLATFORM_TYPES, Cluster, Inventory, is_part, place_of
 from components.moves.platforms import Platform
@@ -20,6 +21,7 @@ from messaging.conventions.kafka_objects import KafkaObject, addresses_in
 from messaging.conventions.urns import Urn
 from messaging.errors import MessagingError
 from messaging.streams.dead_letters import DeadLetterClass, queue_names
+from messaging.texts.phrases import with_entry_files
 
 _SPARE_SUFFIX = re.compile(r"~\d+$")
 
@@ -342,7 +344,8 @@ class Matching:
             raise MessagingError(queue_refusal(topic, stream, owners[0].label))
         for platform in owners:
             if stream in platform.elsewhere:
-                raise MessagingError(left_out_refusal(stream, platform.elsewhere[stream]))
+                refusal = left_out_refusal(stream, platform.elsewhere[stream])
+                raise MessagingError(with_entry_files(refusal, entry_files))
         queues = map(kafka_objects.topic, queue_names(stream, DeadLetterClass))
         noun = "stream" if any(self.state.by_object[queue] for queue in queues) else "topic"
         raise MessagingError(removal_refusal(stream, owners[0].label, noun=noun))

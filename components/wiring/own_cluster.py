@@ -23,6 +23,7 @@ from messaging.config.settings import Settings
 from messaging.conventions.naming import CANARY, LOAD_BALANCER, SCHEMA_REGISTRY
 from messaging.streams import overruled, rights
 from messaging.streams.model import Catalogue
+from messaging.texts.phrases import first_few, with_entry_files
 
 if TYPE_CHECKING:
     from components.certificates import Certificates
@@ -216,9 +217,13 @@ class _Wiring:
 
 def _checked_plan(settings: Settings, catalogue: Catalogue, scope: Scope) -> platform.PlatformPlan:
     """Plans the platform. Warns of overruled topic settings, and refuses to adopt undeclared topics."""
-    for entry in catalogue.entries:
-        for setting, value in entry.overruled(settings.environment).items():
-            pulumi.log.warn(overruled.message(entry.name, setting, value))
+    warnings = {
+        f"{setting} of {entry.name}": overruled.message(entry.name, setting, value)
+        for entry in catalogue.entries
+        for setting, value in entry.overruled(settings.environment).items()
+    }
+    for warning in first_few(warnings):
+        pulumi.log.warn(with_entry_files(warning, catalogue.files))
     plan = platform.plan(settings, catalogue)
     if not scope.is_user_program:  # there, Streams may follow, and the program's end checks the names
         platform.refuse_undeclared(settings.adopted, plan.topics)

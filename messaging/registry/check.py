@@ -29,7 +29,7 @@ from messaging.registry.reading import registered
 from messaging.registry.referrers import would_erase
 from messaging.registry.reverts import conflict_with_reverted, how_to_go_back
 from messaging.registry.subject import Pin, Subject
-from messaging.texts.phrases import CATALOGUE_FILE, phrase
+from messaging.texts.phrases import entry_file, phrase
 
 _UNCHECKED = "If you have checked the change yourself, deploy it at the level NONE"
 _CANNOT_COMPARE = ("compatibility rule", "Syntax violation for Protobuf")
@@ -88,7 +88,7 @@ def refusal(registry: RegistryClient, subject: Subject, *, as_newest: bool = Tru
             return phrase(
                 f"{subject.name}: the file of the type {name} is not version {pin.version} of {pin.subject} "
                 "in the registry. Make the file and `version` in ",
-                CATALOGUE_FILE,
+                entry_file(f"type {name}"),
                 " agree; or remove `subject` and `version` there, so that the stack registers the type",
             )
     newest = registry.latest(subject.name)

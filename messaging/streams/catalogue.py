@@ -17,17 +17,19 @@ from messaging.streams import (
     catalogue_files,
     catalogue_stacks,
     catalogue_warnings,
+    fault_list,
     managed_topics,
+    misplaced_keys,
     mqtt,
     schema_paths,
 )
 from messaging.streams.catalogue_entries import EntryReader
 from messaging.streams.catalogue_files import FILE
-from messaging.streams.catalogue_keys import CATALOGUE
+from messaging.streams.catalogue_keys import CATALOGUE, UNSET
 from messaging.streams.catalogue_names import entries_with_paths, name_faults
 from messaging.streams.catalogue_versions import VersionReader
 from messaging.streams.devices.faults import payload_faults
-from messaging.streams.model import Catalogue, PayloadRules, ServiceRights, StreamEntry
+from messaging.streams.model import Catalogue, PayloadRules, ServiceRights, StreamEntry, entry_files
 from messaging.streams.service_rights import service_faults
 from messaging.texts.phrases import phrase
 
@@ -45,12 +47,9 @@ def load(folder: Path) -> Catalogue:
     reader = CatalogueReader(folder)
     catalogue = reader.catalogue()
     if reader.faults:
-        listed = "\n".join(
-            f"  {folder.name}/{file}:{line}: {problem}." for file, line, problem in sorted(reader.faults)
-        )
+        listed = "\n".join(f"  {line}" for line in fault_list.lines(folder.name, reader.faults, reader.paths))
         count = "1 fault" if len(reader.faults) == 1 else f"{len(reader.faults)} faults"
-        # A file that is not read explains why its schemas seem unused.
-        causes = "".join(f"\n  {text}." for text in catalogue_warnings.about_files(folder, reader.patterns))
+        causes = "".join(f"\n  {text}." for text in reader.unread_files())
         raise CatalogueError(f"the stream catalogue has {count}:\n{listed}{causes}")
     return catalogue
 
@@ -66,10 +65,11 @@ def plain_topic(name: str, entry: Mapping[str, Any]) -> tuple[StreamEntry, list[
 class CatalogueReader(EntryReader, VersionReader):
     """Reads a catalogue's folder and collects its faults. Use each instance only once."""
 
-    @property
-    def patterns(self) -> tuple[str, ...]:
-        """The patterns of `include`, once the catalogue is read."""
-        return self._files.patterns
+    def unread_files(self) -> list[str]:
+        """Warnings of files that are not read, which explain why schemas seem unused; unless a fault does."""
+        if not self._files.is_complete and (self._folder / FILE).exists():
+            return []
+        return [*catalogue_warnings.about_files(self._folder, self._files.patterns)]
 
     def catalogue(self) -> Catalogue:
         """Reads everything, and records the faults."""
@@ -77,6 +77,9 @@ class CatalogueReader(EntryReader, VersionReader):
         self.faults |= files.faults
         if FILE not in files.documents:
             return Catalogue(streams=())
+        if isinstance(files.document, dict):
+            self._refuse_indented_sections(files.document)
+            self._refuse_ambiguous_paths(files.document)
         self._has_unread_schema = not files.is_complete
         values = self.values(files.document)
         entries = values["streams"]
@@ -116,6 +119,7 @@ class CatalogueReader(EntryReader, VersionReader):
         self._drop_repeated_faults()
         return replace(
             catalogue,
+            files=entry_files(catalogue.entries) | self._type_files(),
             types=self._with_unjudged(catalogue.types),
             streams=tuple(
                 replace(stream, subjects=self._with_unjudged(stream.subjects)) for stream in streams
@@ -138,14 +142,35 @@ class CatalogueReader(EntryReader, VersionReader):
             if not (fault.is_missing and fault.path[:4] in completed.unused):
                 # A wrong default is one fault, however many entries take it.
                 path = completed.origins.get(fault.path, fault.path)
-                self._fault(
-                    path, phrase(fault.problem, _advice(replace(fault, path=path), completed.document))
-                )
+                written = replace(fault, path=path)
+                is_file = bool(self._files.documents)  # a Stream's arguments have other levels
+                problem = misplaced_keys.problem(written, completed.document) if is_file else fault.problem
+                self._fault(path, phrase(problem, _advice(written, completed.document)))
         self._invalid_paths = {fault.path for fault in faults}
         for entry in values["streams"].values():
             entry |= {part: schema_paths.plain(entry[part]) for part in ("key", "value")}
         values["types"] = self._by_plain_path(values["types"])
         return values
+
+    def _refuse_indented_sections(self, document: dict[str, Any]) -> None:
+        for fault in [*misplaced_keys.indented(document)]:
+            self._fault(fault.path, fault.problem)
+            self._files.is_complete = False
+            del document[fault.path[0]][fault.path[1]]
+
+    def _refuse_ambiguous_paths(self, document: Mapping[str, Any]) -> None:
+        for (section, name), file in self._files.homes.items():
+            entry = document[section].get(name)
+            paths: dict[tuple[str, ...], object] = {(section, name): name} if section == "types" else {}
+            if section == "streams" and isinstance(entry, Mapping):
+                paths = {(section, name, part): entry.get(part) for part in ("key", "value")}
+            for at, written in paths.items():
+                if problem := catalogue_files.ambiguity(self._folder, file, written):
+                    self._fault(at, problem)
+
+    def _type_files(self) -> dict[str, str]:
+        files = {name: self._included_file(("types", type_.file)) for name, type_ in self._types.items()}
+        return {f"type {name}": file for name, file in files.items() if file}
 
     def _place(self, path: tuple[str, ...]) -> str:
         file, line = self._files.place(path)
@@ -206,6 +231,8 @@ def _advice(fault: Fault, document: Any) -> str:
             given = {str(key): entry for key, entry in document["streams"].items()}[name][part]
             advice = schema_paths.advice(given, is_key=part == "key")
             return advice or (_WITHOUT_SCHEMA if part == "value" else "")
+        case (*_, "settings", _) if fault.problem.startswith("is empty"):
+            return f". To leave the setting out, write {UNSET}"
         case ("services", name) if fault.problem.startswith(INVALID_NAME):
             return managed_topics.name_advice(manages=bool(_manage(document, name)))
         case ("services", name, "manage", *_):

@@ -46,6 +46,7 @@ class EntryReader(SchemaReader):
                 self._fault((*at, "quotas", client), "limits nothing. It must have produce or consume")
         return {
             "name": at[1],
+            "file": self._included_file(at),
             "owner": entry["owner"],
             "purpose": entry["purpose"],
             "cleanup": entry["cleanup"],

@@ -4,14 +4,16 @@ An entry means the same in every file: the paths of schemas count from the catal
 `streams.yaml` has `defaults` and `stacks`. Defaults of a team's file would change an entry when it moves.
 """
 
+import os
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from messaging.config.fields import Fault, Fields
-from messaging.streams import catalogue_patterns, schema_paths, unnamed_files
-from messaging.streams.catalogue_keys import DELETED, INCLUDE
+from messaging import languages
+from messaging.config.fields import Fault, Fields, written
+from messaging.streams import catalogue_patterns, misplaced_keys, schema_paths, unnamed_files
+from messaging.streams.catalogue_keys import CATALOGUE, DELETED, INCLUDE
 from messaging.texts.documents import line_and_problem, read_yaml_with_lines
 from messaging.texts.text import read_text
 
@@ -22,8 +24,8 @@ _ONLY_IN_ROOT = {
     "include": "Name the files there",
     "stacks": "Name the stacks there",
     "defaults": (
-        "Defaults cover all files, so that an entry stays the same when it moves. To share values within "
-        "this file, use a YAML anchor"
+        "Move them there to cover all files. Or rename the key to `x-defaults: &defaults`, and add "
+        "`<<: *defaults` to each entry that takes all these keys"
     ),
 }
 
@@ -59,7 +61,7 @@ def read(folder: Path) -> CatalogueFiles:
     """Reads the files of the catalogue in a folder. It raises no error: the result has the faults."""
     files = CatalogueFiles()
     files.lines = _read_file(folder, FILE, files)
-    files.document = root = files.documents.get(FILE)
+    files.document = root = misplaced_keys.without_anchors(files.documents.get(FILE))
     if not isinstance(root, dict):
         return files
     files.document = {
@@ -70,12 +72,29 @@ def read(folder: Path) -> CatalogueFiles:
     }
     faults: list[Fault] = []  # the catalogue's reader reports those of the root file
     files.patterns = INCLUDE.rule.read(Fields(root, faults), INCLUDE.path, INCLUDE.default)
-    files.is_complete = not faults
+    files.is_complete = not faults and root.keys() <= {key.path for key in CATALOGUE}
     _add_deleted(files, FILE, Fields(root, []), files.lines)
     files.included = [*dict.fromkeys(_included(folder, files))]
     for file in files.included:
         _include(folder, file, files)
     return files
+
+
+def ambiguity(folder: Path, file: str, path: object) -> str:
+    """The problem of a path in an included file that also fits another file beside it; empty if none."""
+    if not isinstance(path, str) or path.startswith("/"):
+        return ""
+    top = schema_paths.plain(path)
+    if not languages.FILE.fullmatch(top):
+        return ""
+    beside = (Path(file).parent / top).as_posix()
+    both = (folder / top, folder / beside)
+    if not all(map(os.path.isfile, both)) or os.path.samefile(*both):  # noqa: PTH121
+        return ""
+    return (
+        f"is {path}, which fits two files. Write /{beside} for {folder.name}/{beside}, or /{top} for "
+        f"{folder.name}/{top}"
+    )
 
 
 def yaml_files(folder: Path) -> list[str]:
@@ -90,19 +109,27 @@ def _included(folder: Path, files: CatalogueFiles) -> Iterator[str]:
     for number, pattern in enumerate(files.patterns):
         matches = catalogue_patterns.matching(pattern, present)
         yield from matches
-        if not matches and not catalogue_patterns.has_wildcard(pattern):
+        if not matches and (reason := _why_absent(folder, pattern, present)):
             files.is_complete = False
-            problem = f"include has {pattern}, {_why_absent(folder, pattern, present)}"
+            problem = f"include has {pattern}, {reason}"
             files.faults.add((*files.place(("include", str(number))), problem))
 
 
 def _why_absent(folder: Path, name: str, present: list[str]) -> str:
+    """Why a pattern without a match is a fault; empty if it may be meant for files to come."""
+    below = schema_paths.plain(name).removeprefix(f"{folder.name}/")
+    if catalogue_patterns.matching(below, present):
+        return f"but paths count from {folder.name}/. Write it as {written(below)}"
+    if catalogue_patterns.has_wildcard(name):
+        return ""
     if similar := catalogue_patterns.nearly_matching(name, present):
         return f"but the file is called {similar[0]}. Write it so"
     if schema_paths.plain(name) == FILE:
         return "which is this file. Take it out of the list"
-    if any(file.startswith(f"{schema_paths.plain(name)}/") for file in present):
-        return f"which is a folder. Write {name}/*.yaml"
+    if any(file.startswith(f"{below}/") for file in present):
+        return f"which is a folder. Write {below}/*.yaml"
+    if similar := catalogue_patterns.nearly_matching(f"**/{below.removesuffix('.yaml')}.yaml", present):
+        return f"but the file is called {similar[0]}. Write it so"
     return (
         f"but {folder.name}/ has no such .yaml or .yml file outside of history/ and linked folders. "
         "Put the file there, or take it out of the list"
@@ -125,7 +152,7 @@ def _read_file(folder: Path, file: str, files: CatalogueFiles) -> dict[Keys, int
 
 def _include(folder: Path, file: str, files: CatalogueFiles) -> None:
     lines = _read_file(folder, file, files)
-    document = files.documents.get(file)
+    document = misplaced_keys.without_anchors(files.documents.get(file))
     faults: list[Fault] = []
     fields = Fields(document, faults)
     for key, advice in _ONLY_IN_ROOT.items():
@@ -137,9 +164,8 @@ def _include(folder: Path, file: str, files: CatalogueFiles) -> None:
     fields.done()
     for fault in faults:
         files.is_complete = False
-        files.faults.add(
-            (file, _line(lines, fault.path), f"{'.'.join(fault.path) or 'the file'} {fault.problem}")
-        )
+        problem = f"{'.'.join(fault.path) or 'the file'} {misplaced_keys.problem(fault, document)}"
+        files.faults.add((file, _line(lines, fault.path), problem))
 
 
 def _add_deleted(files: CatalogueFiles, file: str, fields: Fields, lines: Mapping[Keys, int]) -> None:
@@ -160,8 +186,8 @@ def _add_entries(
         return
     earlier = {schema_paths.plain(name): name for name in joined}
     repeated = set()
-    for written, entry in files.documents[file][key].items():
-        name = str(written)
+    for given, entry in files.documents[file][key].items():
+        name = str(given)
         if first := earlier.get(schema_paths.plain(name)):
             other, line = files.place((key, first))
             problem = f"{key}.{name} is also in {folder.name}/{other}:{line}. Remove or rename one of them"

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Iterator
 
 from messaging.conventions.naming import LONGEST_TOPIC
 from messaging.streams.model import Catalogue, StreamEntry
-from messaging.texts.phrases import CATALOGUE_FILE, bare_key, phrase
+from messaging.texts.phrases import bare_key, entry_file, phrase
 
 _PULUMI_MARKERS = frozenset({"04da6b54-80e4-46f7-96ec-b56ff0331ba9", "4dabf18193072939515e22adb298388d"})
 """In Pulumi's protocol, these texts mark an unknown value and a special object."""
@@ -59,5 +59,5 @@ def collision_message(first: str, second: str) -> str:
     return phrase(
         f"the topics {first} and {second} differ only in `.` and `_`, which Kafka does not allow. Rename "
         "one in ",
-        CATALOGUE_FILE,
+        entry_file(first, second),
     )

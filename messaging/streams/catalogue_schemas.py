@@ -32,6 +32,8 @@ class SchemaReader:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self.faults: set[tuple[str, int, str]] = set()
+        self.paths: dict[tuple[str, int, str], tuple[str, ...]] = {}
+        """The key of each fault that is about one."""
         self._files = CatalogueFiles()
         self._origins: dict[tuple[str, ...], tuple[str, ...]] = {}
         """Where each value of an entry is written."""
@@ -197,7 +199,8 @@ class SchemaReader:
                 problem = (
                     f"imports {path}, but imports are paths from {top}, and that file is {root}{path}. "
                     f"Move the contents of {top}{root} into {top}, and remove {root} from the paths in "
-                    f"{FILE}; or begin each such import with {root}. Imported files need an entry in `types`"
+                    f"the catalogue; or begin each such import with {root}. Imported files need an entry in "
+                    "`types`"
                 )
                 self.faults.add((file, fault[0], problem))
 
@@ -209,6 +212,8 @@ class SchemaReader:
             beside = (Path(self._files.place(at)[0]).parent / file).as_posix()
             if os.path.isfile(folder / beside):  # noqa: PTH113
                 hint = f". Paths count from {folder.name}/ in every file, so write {beside}"
+            elif below := unnamed_files.without_leading_folders(folder, file):
+                hint = f". Paths count from {folder.name}/, so write {below}"
             self._fault(at, f"is {file}, but there is no {folder.name}/{file}{hint}")
             return None
         if schema_paths.is_in_history(file) and not schema_paths.is_protobuf(file):
@@ -236,7 +241,14 @@ class SchemaReader:
                 f". The value comes from `defaults` ({self._folder.name}/{file}:{line}): change it there, or "
                 "give the entry its own"
             )
-        self.faults.add((*self._files.place(path), f"{'.'.join(path) or 'the file'} {problem}"))
+        fault = (*self._files.place(path), f"{'.'.join(path) or 'the file'} {problem}")
+        self.faults.add(fault)
+        self.paths[fault] = path
+
+    def _included_file(self, at: tuple[str, ...]) -> str:
+        """The file of an entry as messages name it; empty for the main file."""
+        file = self._files.place(at)[0]
+        return "" if file == FILE else f"{self._folder.name}/{file}"
 
 
 def _as_yaml(file: str) -> str:

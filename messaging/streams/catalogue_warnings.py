@@ -4,10 +4,11 @@ import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from messaging.streams import catalogue_files, catalogue_patterns, catalogue_stacks
+from messaging.streams import catalogue_files, catalogue_patterns, catalogue_stacks, misplaced_keys
 from messaging.streams.catalogue_files import FILE, SECTIONS
 from messaging.streams.model import Catalogue
 from messaging.texts.documents import read_yaml_with_lines
+from messaging.texts.phrases import first_few
 from messaging.texts.text import read_text
 
 
@@ -37,9 +38,13 @@ def about_files(folder: Path, patterns: Sequence[str]) -> Iterator[str]:
                 f"{folder.name}/{FILE} includes {pattern}, which matches no file below {folder.name}/. "
                 "Correct the pattern, or remove it"
             )
-    for file in files:
-        if file not in included and _is_catalogue(folder / file):
-            yield f"{folder.name}/{file} looks like a catalogue, but is not read. {_advice(file, patterns)}"
+    unread = (file for file in files if file not in included and _is_catalogue(folder / file))
+    yield from first_few(
+        {
+            file: f"{folder.name}/{file} looks like a catalogue, but is not read. {_advice(file, patterns)}"
+            for file in unread
+        }
+    )
 
 
 def _advice(file: str, patterns: Sequence[str]) -> str:
@@ -58,6 +63,7 @@ def _is_catalogue(file: Path) -> bool:
         document = read_yaml_with_lines(text)[0] if re.search("|".join(SECTIONS), text) else None
     except (OSError, ValueError):
         return bool(re.search(r"(?m)^(streams|topics):", text))
+    document = misplaced_keys.without_anchors(document)
     if not isinstance(document, dict):
         return False
     sections = {key for key in SECTIONS if document.get(key) and isinstance(document[key], dict)}

@@ -4,7 +4,7 @@
 it, and the components create the topics and subjects.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -157,6 +157,8 @@ class Catalogue:
     """The keys that have a default. The entries contain the values already."""
     elsewhere: Mapping[str, str] = field(default_factory=dict)
     """In one stack's part: the entries that only other stacks have, each as `deleted` would name it here."""
+    files: Mapping[str, str] = field(default_factory=dict, compare=False)
+    """As `entry_files`, for the entries of all stacks, and as `type NAME` for the shared types."""
 
     @property
     def entries(self) -> tuple[StreamEntry, ...]:
@@ -188,6 +190,16 @@ class TopicSpec:
     replication_factor: int
     config: Mapping[str, str]
     """The topic's settings, sorted by Kafka's names."""
+
+
+def entry_files(entries: Iterable[StreamEntry]) -> dict[str, str]:
+    """The included file of each topic, and as `quota of CLIENT` of each quota, for `with_entry_files`."""
+    return {
+        name: entry.file
+        for entry in entries
+        if entry.file
+        for name in (*entry.topic_names, *(f"quota of {quota.client}" for quota in entry.quotas))
+    }
 
 
 def topics(

@@ -6,7 +6,7 @@ the cluster's default changes instead, the entry still deploys, with a warning.
 
 from collections.abc import Mapping
 
-from messaging.texts.phrases import CATALOGUE_FILE, phrase
+from messaging.texts.phrases import entry_file, phrase
 
 _KEYS = {"cleanup.policy": "cleanup", "retention.ms": "retention"}
 
@@ -33,7 +33,7 @@ def message(topic: str, setting: str, stated: str, default: str = "") -> str:
     return phrase(
         f"`{key}` of {topic} ({setting}={stated}) has no effect: its `inherit` has {setting}, so the "
         f"cluster's default applies{default and f' ({default})'}. In ",
-        CATALOGUE_FILE,
+        entry_file(topic),
         f", take {setting} out of `inherit`; or remove `{key}` to keep the default",
     )
 

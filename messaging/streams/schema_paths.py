@@ -8,8 +8,8 @@ from messaging import languages
 from messaging.languages.interface import AVRO, JSON, PROTOBUF
 from messaging.streams import schema_history
 
-HERE = r"(\./)*"
-"""The pattern of what may stand before a path without changing it."""
+HERE = r"(/|(\./)*)"
+"""What may stand before a path without changing it. With `/`, no file beside an included one can be meant."""
 LONGEST_NAME = 200
 """A subject's history is a folder, and file systems allow names of 255 characters."""
 _NAME = re.compile(r"[\w.-]+\.json", re.ASCII)
@@ -25,7 +25,7 @@ _FROM_IDL = (
 
 
 def plain(path: str) -> str:
-    """The path without `./` before it."""
+    """The path without `./` or `/` before it."""
     return re.sub(f"^{HERE}", "", path)
 
 

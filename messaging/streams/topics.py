@@ -1,13 +1,20 @@
 """The topics that the streams of a catalogue become on a cluster. Pure."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from messaging.errors import MessagingError
 from messaging.streams import model
 from messaging.streams.catalogue_names import collision_message, collisions
 from messaging.streams.model import StreamEntry, TopicSpec
-from messaging.texts.phrases import CATALOGUE_FILE, join_phrases, phrase, unless_stream
+from messaging.texts.phrases import (
+    entry_file,
+    first_few,
+    join_phrases,
+    phrase,
+    unless_stream,
+    with_entry_files,
+)
 from messaging.texts.text import short_list
 
 _REMOTE = "remote.storage.enable"
@@ -33,7 +40,7 @@ class TopicConstraints:
 
 
 def plan(
-    entries: Iterable[StreamEntry], environment: str, promises: TopicConstraints
+    entries: Collection[StreamEntry], environment: str, promises: TopicConstraints
 ) -> dict[str, tuple[TopicSpec, ...]]:
     """The topics of each entry, its own first; the error lists all that the cluster cannot have."""
     planned = {
@@ -47,44 +54,44 @@ def plan(
         )
         for entry in entries
     }
-    names = [topic.name for topics in planned.values() for topic in topics]
-    if not promises.has_other_topics and (pairs := [*collisions(names)]):
-        raise MessagingError(join_phrases("\n", (collision_message(*pair) for pair in pairs)))
-    remote = [name for name, topics in planned.items() if topics[0].config.get(_REMOTE) == "true"]
+    if refusals := [*_refusals(planned, promises)]:
+        raise MessagingError(with_entry_files(join_phrases("\n", refusals), model.entry_files(entries)))
+    return planned
+
+
+def _refusals(planned: Mapping[str, tuple[TopicSpec, ...]], promises: TopicConstraints) -> Iterator[str]:
+    if not promises.has_other_topics:
+        pairs = collisions(topic.name for topics in planned.values() for topic in topics)
+        yield from first_few({second: collision_message(first, second) for first, second in pairs})
+    own = {name: topics[0] for name, topics in planned.items()}
+    remote = [name for name, topic in own.items() if topic.config.get(_REMOTE) == "true"]
     if promises.lacks_tiered_storage and remote:
-        raise MessagingError(
-            phrase(
-                f"topics with {_REMOTE}: {short_list(remote)}. This stack's brokers have no tiered storage, "
-                "and would refuse them. Remove the setting in ",
-                CATALOGUE_FILE,
-                unless_stream(", or move it below the `environments` of a stack whose cluster has that"),
-            )
+        yield phrase(
+            f"topics with {_REMOTE}: {short_list(remote)}. This stack's brokers have no tiered storage, "
+            "and would refuse them. Remove the setting in ",
+            entry_file(*remote),
+            unless_stream(", or move it below the `environments` of a stack whose cluster has that"),
         )
-    replicas = {name: topics[0].replication_factor for name, topics in planned.items()}
-    if many := [f"{name} ({count})" for name, count in replicas.items() if count > promises.brokers]:
-        raise MessagingError(
-            phrase(
-                f"topics with more replicas than there are brokers, {promises.brokers}: {', '.join(many)}. "
-                "Give them fewer in ",
-                CATALOGUE_FILE,
-            )
+    replicas = {name: topic.replication_factor for name, topic in own.items()}
+    if many := {name: f"{name} ({count})" for name, count in replicas.items() if count > promises.brokers}:
+        yield phrase(
+            f"topics with more replicas than there are brokers, {promises.brokers}: "
+            f"{short_list([*many.values()])}. Give them fewer in ",
+            entry_file(*many),
         )
     needed = {
-        name: int(topics[0].config.get("min.insync.replicas", promises.min_insync_replicas))
-        for name, topics in planned.items()
+        name: int(topic.config.get("min.insync.replicas", promises.min_insync_replicas))
+        for name, topic in own.items()
     }
-    weak = [
-        f"{name} ({count}; a write needs {needed[name]})"
+    weak = {
+        name: f"{name} ({count}; a write needs {needed[name]})"
         for name, count in replicas.items()
-        if count <= needed[name]
-    ]
+        if count <= needed[name] and name not in many
+    }
     if promises.is_durable and weak:
-        raise MessagingError(
-            phrase(
-                f"topics with too few replicas: {', '.join(weak)}. One broker's failure would stop writers. "
-                "Give them at least one more in ",
-                CATALOGUE_FILE,
-                " than a write needs",
-            )
+        yield phrase(
+            f"topics with too few replicas: {short_list([*weak.values()])}. One broker's failure would stop "
+            "writers. Give them at least one more in ",
+            entry_file(*weak),
+            " than a write needs",
         )
-    return planned

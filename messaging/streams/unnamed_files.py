@@ -35,6 +35,12 @@ def all_files(folder: Path) -> Iterator[str]:
         yield from ((at / name).as_posix() for name in sorted(files) if name[0] != ".")
 
 
+def without_leading_folders(folder: Path, path: str) -> str:
+    """The file that a path means which begins above the catalogue's folder; empty if there is none."""
+    below = f"/{path}".rpartition(f"/{folder.name}/")[2]
+    return below if below != f"/{path}" and os.path.isfile(folder / below) else ""  # noqa: PTH113
+
+
 def needed(folder: Path, named: Mapping[str, str], shared: Collection[str], tree: Tree) -> list[str]:
     """The files that are not `shared`, but have types which the `named` ones use, also through each other.
 

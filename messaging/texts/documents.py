@@ -11,6 +11,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
+from messaging.texts import yaml_advice
 from messaging.texts.text import MAX_FILE_BYTES, MIB, LimitError, read_text
 
 MAX_YAML_DEPTH = 64
@@ -18,7 +19,6 @@ MAX_YAML_VALUES = 1_000_000
 """Keys, scalars, lists and mappings together. An alias counts as everything that it repeats."""
 MAX_JSON_DEPTH = 500
 _MAX_NUMBER_LENGTH = 1000
-_TAB = "there is a tab, and YAML is indented with spaces only. Replace the line's tabs with spaces"
 
 
 class DocumentError(ValueError):
@@ -49,11 +49,6 @@ def _yaml_loader() -> Any:
 
 def _position(mark: Any) -> str:
     return f"line {mark.line + 1}, column {mark.column + 1}: "
-
-
-def _is_at_tab(text: str, mark: Any) -> bool:
-    lines = text.splitlines()
-    return bool(mark) and mark.line < len(lines) and lines[mark.line].startswith("\t", mark.column)
 
 
 def line_and_problem(line: int, problem: str) -> tuple[int, str]:
@@ -194,8 +189,7 @@ def read_yaml_with_lines(text: str) -> tuple[object, dict[tuple[str, ...], int]]
         return document, dict(_lines(node, (), set()))
     except yaml.MarkedYAMLError as error:
         position = _position(error.problem_mark) if error.problem_mark else ""
-        problem = _TAB if _is_at_tab(text, error.problem_mark) else error.problem
-        raise DocumentError(f"{position}not YAML: {problem}") from None
+        raise DocumentError(f"{position}not YAML: {yaml_advice.problem(text, error)}") from None
     except yaml.YAMLError as error:
         raise DocumentError(f"not YAML: {error}") from None
     except DocumentError:

@@ -9,8 +9,10 @@ string, which has only the spelling of the stack's file.
 """
 
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
+
+from messaging.texts.text import short_list
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -24,6 +26,8 @@ class Term:
     """The argument of ``KafkaPlatform`` that the reader has to change, if any."""
     is_catalogue: bool = False
     """Whether the reader has to change a stream."""
+    entries: tuple[str, ...] = ()
+    """The entries of the catalogue whose files it stands for."""
 
 
 class Phrase(str):  # noqa: SLOT000 - it has an attribute
@@ -36,12 +40,38 @@ class Phrase(str):  # noqa: SLOT000 - it has an attribute
         return self
 
 
+_MOST_ALIKE = 4
 CATALOGUE_FILE = Term(
     for_files="schemas/streams.yaml",
     for_platform="the catalogue",
     for_stream="the Stream's arguments",
     is_catalogue=True,
 )
+
+
+def entry_file(*names: str) -> Term:
+    """Name the files that have these entries. Without :func:`with_entry_files`, it is the main file."""
+    return replace(CATALOGUE_FILE, entries=names)
+
+
+def with_entry_files(message: str, files: Mapping[str, str]) -> str:
+    """Fill in the files of a message's entries. ``files`` has those that are not in the main file."""
+
+    def filled(part: str | Term) -> str | Term:
+        if not (isinstance(part, Term) and part.entries and files):
+            return part
+        own = dict.fromkeys(files.get(name) or CATALOGUE_FILE.for_files for name in part.entries)
+        return replace(part, for_files=short_list([*own]), for_platform=short_list([*own]))
+
+    return phrase(*map(filled, _parts(message)))
+
+
+def first_few(messages: Mapping[str, str]) -> list[str]:
+    """Return messages of one kind, given by what each is about. Of many, the rest is only named."""
+    if len(messages) <= _MOST_ALIKE:
+        return [*messages.values()]
+    first, rest = [*messages.values()][: _MOST_ALIKE - 2], [*messages][_MOST_ALIKE - 2 :]
+    return [*first, f"{len(rest)} more have the same problem: {short_list(rest)}"]
 
 
 def phrase(*parts: str | Term) -> str:

@@ -178,3 +178,10 @@ def dev() -> Settings:
 @pytest.fixture
 def prod() -> Settings:
     return default_settings.prod()
+
+
+@pytest.fixture(autouse=True)
+def _forget_entry_files() -> None:
+    """Each test is a program of its own. It imports nothing, because most tests need no Pulumi."""
+    if provider := sys.modules.get("components.dynamic.provider"):
+        provider.entry_files.clear()

@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 from components import KafkaPlatform
+from components.dynamic import provider
 from components.dynamic.catalogue import CatalogueCheckProvider
 from messaging.operations.recovery import planning
 from messaging.stack import Stack
@@ -39,7 +40,10 @@ def checked(run):
 
 
 def inputs(run):
-    return {(resource.type, resource.name): resource.inputs for resource in run.registered}
+    """Each resource's inputs, without the one that every check removes."""
+    return {
+        (resource.type, resource.name): resource.inputs | {"entryFiles": None} for resource in run.registered
+    }
 
 
 def test_entries_that_move_between_files_change_no_input(stack, folder):
@@ -169,3 +173,18 @@ def test_the_advice_without_the_check_deletes_an_entry_that_other_stacks_keep(st
     up(stack)
 
     assert ("trial",) not in stack.of_kind("Topic")
+
+
+def test_refusal_of_a_check_names_the_file_of_the_entry(stack, folder):
+    save(folder, {"streams.yaml": INCLUDING, "teams/a.yaml": {"topics": {"own": TOPIC}}})
+    olds = checked(up(stack))
+    save(folder, {"teams/a.yaml": {"topics": {"own": TOPIC | {"stacks": ["prod"]}}}})
+
+    with pytest.raises(pulumi.RunError, match=r"list in schemas/teams/a\.yaml"):
+        up(stack)
+    news = checked(up(PulumiStack()))
+    provider.entry_files.clear()  # the providers have a process of their own
+    result = CatalogueCheckProvider().check(olds, news)
+
+    assert "list in schemas/teams/a.yaml" in result.failures[0].reason
+    assert "a.yaml" not in str(result.inputs)

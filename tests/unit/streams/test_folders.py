@@ -255,7 +255,7 @@ def test_a_shared_file_in_a_folder_may_refer_to_its_own_id(write):
         ("a//r.avsc", "as a/r.avsc"),
         ("A/r.avsc", "a/r.avsc?"),
         ("../schemas/a/r.avsc", "`..`"),
-        ("/a/r.avsc", "`..`"),
+        ("//a/r.avsc", "`..`"),
         ("history/r.avsc", "recorded versions"),
         ("link/r.avsc", "a link"),
         ("x" * 300 + "/r.avsc", "there is no"),

@@ -11,7 +11,7 @@ from messaging.texts.documents import DocumentError, read_json, read_yaml_with_l
         ("a: 1\nb: 2026-02-30", "range"),
         ("a:\n\tb: 1", "tabs with spaces"),
         ("a:\r\n  b: x\r\n  \tc: 2", "tabs with spaces"),
-        ("a:\tb\nc: @x", "cannot start"),
+        ("a:\tb\nc: @x", "quotes"),
         ("a: !!timestamp soon", "cannot be read"),
         (f"a: {'1' * 5000}", "limit of 1000 characters"),
         (f"a: {'[' * 5000}{']' * 5000}", "nested too deeply"),
