@@ -36,9 +36,9 @@ class TopicCodec(WireCodec):
         number = id_of(record.key)
         if not (number and record.key):
             return False
-        if self._has_subject(record.topic, "key"):
+        if self.has_subject(record.topic, "key"):
             return True
-        if self._has_subject(record.topic, "value") or not (record.value is None or id_of(record.value)):
+        if self.has_subject(record.topic, "value") or not (record.value is None or id_of(record.value)):
             return False
         try:
             readable(record.key, self.schema(number))
@@ -46,7 +46,7 @@ class TopicCodec(WireCodec):
             return False
         return True
 
-    def _has_subject(self, topic: str, part: str) -> bool:
+    def has_subject(self, topic: str, part: str) -> bool:
         """Whether a topic, or the stream of a dead letter queue, has a subject for its keys or values."""
         if (topic, part) not in self._subjects:
             owner = stream_of(topic)

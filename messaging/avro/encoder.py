@@ -152,9 +152,15 @@ class Encoder:
 
         return encode
 
+    def _branch_finder(self, types: list[Any]) -> Callable[[Any], tuple[str, Any]]:
+        """The function that finds the branch that a value names, as `named_branch` does."""
+        names = set(map(name_of, types))
+        return lambda value: named_branch(value, names, self._named)
+
     def _union(self, types: list[Any]) -> Encode:
         """Encodes with the branch that the value names, or else with the first branch that fits best."""
         names = {name_of(branch): number for number, branch in enumerate(types)}
+        find_branch = self._branch_finder(types)
         null = varint(names["null"]) if "null" in names else None
         indexes = [varint(number) for number in range(len(types))]
         python_types = [python_type(definition(branch, self._named)) for branch in types]
@@ -183,9 +189,7 @@ class Encoder:
             before = len(out)
             misfits = {}
             named_branch_error = None
-            name, inner = (
-                named_branch(value, names, self._named) if isinstance(value, _NAMING) else ("", value)
-            )
+            name, inner = find_branch(value) if isinstance(value, _NAMING) else ("", value)
             if name:
                 try:
                     out += indexes[names[name]]

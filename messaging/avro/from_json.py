@@ -2,18 +2,19 @@
 
 import re
 from collections.abc import Callable, Mapping
-from datetime import UTC, datetime, time
+from datetime import UTC, datetime, time, timedelta
 from typing import Any
 
 from messaging.avro import scalars
 from messaging.avro.encoder import Encoder, prepared
 from messaging.avro.logical import logical_type
-from messaging.avro.scalars import Encode, MisfitError, misfit, name_of, varint
+from messaging.avro.scalars import Encode, MisfitError, branch_numbers, misfit, name_of, varint
 
 _AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)
 """Matches amounts such as "£12.34", and hardly ever a decimal's bytes."""
 _NO_TIME = re.compile(r"[\d.,]+\Z|\d{9}|\d{4}-\d\d-\d\d[\d+]", re.ASCII)
 """Text that Python misreads as ISO 8601: a plain number, or a date with a digit or + in place of the T."""
+_BELOW_MICROSECONDS = re.compile(r"[.,]\d{6}(\d{1,3})", re.ASCII)
 
 
 class JsonEncoder(Encoder):
@@ -24,6 +25,23 @@ class JsonEncoder(Encoder):
         if parse := _TIMES.get(logical_type(type_)):
             return prepared(type_, lambda value: parse(value) if _may_be_iso(value) else value, encode)
         return encode
+
+
+class NamedBranchEncoder(JsonEncoder):
+    """The same, but any value of a union may name its branch, as in Avro's own JSON: {"string": "hall"}."""
+
+    def _branch_finder(self, types: list[Any]) -> Callable[[Any], tuple[str, Any]]:
+        numbers = branch_numbers(types)
+        find_record = super()._branch_finder(types)
+
+        def find(value: Any) -> tuple[str, Any]:
+            if isinstance(value, dict) and len(value) == 1:
+                ((name, inner),) = value.items()
+                if name in numbers:
+                    return name_of(types[numbers[name]]), inner
+            return find_record(value)
+
+        return find
 
 
 class SavedEncoder(JsonEncoder):
@@ -43,10 +61,9 @@ class AvroJsonEncoder(Encoder):
         return scalars.binary(type_) if scalars.is_decimal(type_) else super()._defined(type_)
 
     def _union(self, types: list[Any]) -> Encode:
-        branches = {name_of(type_): (varint(number), self.of(type_)) for number, type_ in enumerate(types)}
+        branches = [(varint(number), self.of(type_)) for number, type_ in enumerate(types)]
         # Avro's C library leaves out namespaces
-        short = {name.rpartition(".")[2]: branch for name, branch in branches.items()}
-        named = short | branches if len(short) == len(branches) else branches
+        named = {name: branches[number] for name, number in branch_numbers(types).items()}
 
         def encode(out: bytearray, value: Any) -> None:
             name = "null"
@@ -71,13 +88,22 @@ def _utc(text: str) -> datetime:
     return when if when.tzinfo else when.replace(tzinfo=UTC)
 
 
-_TIMES: Mapping[str, Callable[[str], datetime | time]] = {
+def _nanoseconds(text: str, when: datetime) -> int:
+    """Counts from 1970, with the three digits of the text that a datetime lacks."""
+    digits = _BELOW_MICROSECONDS.search(text)
+    microseconds = (when - datetime(1970, 1, 1, tzinfo=UTC)) // timedelta(microseconds=1)
+    return microseconds * 1000 + (int(digits[1].ljust(3, "0")) if digits else 0)
+
+
+_TIMES: Mapping[str, Callable[[str], datetime | time | int]] = {
     "time-millis": time.fromisoformat,
     "time-micros": time.fromisoformat,
     "timestamp-millis": _utc,
     "timestamp-micros": _utc,
+    "timestamp-nanos": lambda text: _nanoseconds(text, _utc(text)),
     "local-timestamp-millis": datetime.fromisoformat,
     "local-timestamp-micros": datetime.fromisoformat,
+    "local-timestamp-nanos": lambda text: _nanoseconds(text, _utc(text).replace(tzinfo=UTC)),
 }
 
 

@@ -5,6 +5,7 @@ import math
 import operator
 import re
 import struct
+from collections import Counter
 from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any
@@ -71,6 +72,14 @@ def name_of(type_: Any) -> str:
     if isinstance(type_, str):
         return type_
     return str(type_["name" if type_["type"] in NAMED else "type"])
+
+
+def branch_numbers(types: list[Any]) -> dict[str, int]:
+    """The branches of a union by full name, and by short name unless another branch has it, too."""
+    numbers = {name_of(type_): number for number, type_ in enumerate(types)}
+    counts = Counter(name.rpartition(".")[2] for name in numbers)
+    short = {name.rpartition(".")[2]: number for name, number in numbers.items()}
+    return {name: number for name, number in short.items() if counts[name] == 1} | numbers
 
 
 def definition(type_: Any, named: Mapping[str, Any]) -> Any:

@@ -22,6 +22,8 @@ from messaging.messages.consume import read
 from messaging.messages.near_misses import NearMisses
 from messaging.messages.produce.records import Outgoing
 from messaging.messages.produce.sending import TopicWriter
+from messaging.registry.client import RegistryError
+from messaging.registry.wire import WITHOUT_ID
 from messaging.stack.connection import ClusterAccess
 from messaging.texts.text import visible
 
@@ -98,9 +100,26 @@ def consume(
             added=not partition,
             raw=raw,
         )
+        if codec and not raw:
+            messages = _noting_missing_id(messages, codec)
         print_messages(itertools.islice(messages, most or None), codec, raw=raw)
     for hint in match.hints():
         note(hint)
+
+
+def _noting_missing_id(messages: Iterator[dict[str, Any]], codec: TopicCodec) -> Iterator[dict[str, Any]]:
+    """Pass the messages on, and remark on the first value of a stream that has no schema id."""
+    for message in messages:
+        has_value = message.get("value") is not None or "valueBase64" in message
+        if has_value and not message.keys() & {"valueSchema", "valueProblem"}:
+            with suppress(RegistryError):  # a plain topic can be read without the registry
+                if codec.has_subject(message["topic"], "value"):
+                    position = f"{message['partition']}:{message['offset']}"
+                    note(f"{position}: the value names no schema, so it is not decoded. {WITHOUT_ID}")
+            yield message
+            break
+        yield message
+    yield from messages
 
 
 def print_messages(

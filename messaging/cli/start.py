@@ -15,6 +15,8 @@ _STACK = ("-s", "--stack", "-e", "--env")
 
 def main() -> None:
     """Completes a topic's name, or runs the command line."""
+    if sys.getfilesystemencoding() == "ascii":  # arguments, paths and output may have any character
+        os.execv(sys.executable, [sys.executable, "-X", "utf8", *sys.orig_argv[1:]])  # noqa: S606 - itself
     # up to the word to complete, which may be empty
     words = [*os.environ.get("COMP_WORDS", "").split(), ""][: int(os.environ.get("COMP_CWORD") or 0) + 1]
     if os.environ.get("_MESSAGING_COMPLETE") == "complete_bash" and (names := _topics(words)):

@@ -50,11 +50,21 @@ class Codec:
     A RegistryError never means that the message is at fault.
     """
 
-    def __init__(self, registry: RegistryClient, clock: Callable[[], float] = time.monotonic) -> None:
+    def __init__(
+        self,
+        registry: RegistryClient,
+        clock: Callable[[], float] = time.monotonic,
+        *,
+        is_deployed: bool = True,
+    ) -> None:
+        """`is_deployed` is False for a registry that answers from the schemas' files."""
+        self._is_deployed = is_deployed
         self._registry = registry
         self._clock = clock
         self._schemas: dict[int, wire.Coder] = {}
         self._newest: dict[str, wire.Coder] = {}
+        self._versions: dict[str, int] = {}
+        """The version of each schema in `_newest`."""
         self._current: dict[tuple[str, bytes], wire.Coder] = {}
         """A fast path for most messages: the newest schemas, by topic and wire format header."""
         self._missing: dict[str, float] = {}
@@ -72,12 +82,12 @@ class Codec:
         if self._clock() < self._missing.get(subject, 0.0):
             return None
         try:
-            schema = wire.WireCodec(self._registry).newest(subject)
-            schema = schema and schema.compiled()
+            latest = self._registry.latest(subject)
+            schema = wire.WireCodec(self._registry).of_version(latest, subject).compiled() if latest else None
         except UnreachableError:
             if subject not in self._missing:
                 raise
-            schema = None  # the schema is missing, as before
+            latest = schema = None  # the schema is missing, as before
         except MissingLibraryError as error:
             if subject.endswith("-key"):
                 raise
@@ -88,7 +98,8 @@ class Codec:
             raise UncompilableError(f"{subject}: {error}. {_WHAT_TO_DO}") from None
         if schema and subject.endswith("-key") and not schema.is_canonical:
             raise wire.WireError(f"schema {schema.id} is {schema.kind}: keys are text or Avro")
-        if schema:
+        if latest and schema:
+            self._versions[subject] = latest.version
             self._newest[subject] = schema
         else:
             # many streams have no schema for keys; without one for values, nothing can be written
@@ -117,10 +128,20 @@ class Codec:
                 raise SettingsError(str(error)) from None
             raise
         if value is not None and schema is None:
-            raise SettingsError(schema_missing(f"{topic}-value"))
-        data = _encode(schema, value) if schema else None
+            missing = schema_missing(f"{topic}-value")
+            raise SettingsError(f"{missing}. To write to a plain topic, use send_bytes")
+        try:
+            data = _encode(schema, value) if schema else None
+        except InvalidMessage as error:
+            raise InvalidMessage(f"{error}{self._version_in_use(f'{topic}-value')}") from None
         fields = schema.members(value) if schema and key_schema and key is None else value
         return data, _key(key_schema, key, fields)
+
+    def _version_in_use(self, subject: str) -> str:
+        if not self._is_deployed:
+            return ""
+        advice = "if the schema has changed since, deploy it and restart this producer"
+        return f" (version {self._versions[subject]} of {subject}; {advice})"
 
     def value(self, topic: str, data: bytes) -> Any:
         """The value of a message, converted to the newest schema of its stream.
@@ -196,7 +217,7 @@ class Codec:
     def _read(self, data: bytes, reader: wire.Coder | None) -> Any:
         schema_id = wire.id_of(data)
         if schema_id is None:
-            raise Unreadable(f"{len(data)} bytes that name no schema: {data[:20]!r}")
+            raise Unreadable(f"{len(data)} bytes that name no schema: {data[:20]!r}. {wire.WITHOUT_ID}")
         writer = self._schemas.get(schema_id) or self._fetch(schema_id, reader)
         try:
             if reader and reader.kind != writer.kind:

@@ -185,7 +185,8 @@ def topics_missing(names: Iterable[str]) -> str:
         return (
             f"there is no dead letter queue {', '.join(queues)}. {_UNLESS_RECOVERING} "
             "set deadLetters.queues of the stream in "
-            f"{CATALOGUE} and run `pulumi up`, or consume with dead_letters=False. {_IF_DELETED}"
+            f"{CATALOGUE} and run `pulumi up`, or consume with dead_letters=False, as a plain topic needs. "
+            f"{_IF_DELETED}"
         )
     return (
         f"there is no topic {', '.join(missing)}. {_UNLESS_RECOVERING} "

@@ -2,11 +2,13 @@
 
 import asyncio
 import inspect
+import subprocess
 import sys
 import threading
 from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, KeysView, ValuesView
 from concurrent.futures import CancelledError
+from multiprocessing.process import BaseProcess
 from typing import Any, NoReturn
 
 from messaging.client import outages, responses
@@ -199,6 +201,14 @@ def _refusal(work: object) -> str:
         return "whose work may still run: wait for it with `.get()` or `list(...)`"
     if kind.__module__ == "contextlib" and kind.__name__.endswith("GeneratorContextManager"):
         return "whose work runs only when it is entered: use it in a `with` block"
+    if isinstance(work, subprocess.Popen) and work.returncode is None:
+        return "which may still run: use `subprocess.run(..., check=True)`"
+    if isinstance(work, asyncio.subprocess.Process) and work.returncode is None:
+        return "which may still run: await its `.communicate()`, and check its `returncode`"
+    if isinstance(work, BaseProcess) and work.exitcode is None:
+        return "which has not ended: return the future of `ProcessPoolExecutor.submit` instead"
+    if isinstance(work, threading.Thread) and (work.is_alive() or work.ident is None):
+        return "which has not ended: return the future of `ThreadPoolExecutor.submit` instead"
     return ""
 
 

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from messaging.avro.logical import logical_type
-from messaging.avro.scalars import definition, name_of
+from messaging.avro.scalars import branch_numbers, definition, name_of
 from messaging.languages.shape import Kind, Shape
 
 _KINDS = {"null": Kind.NULL, "boolean": Kind.BOOLEAN, "string": Kind.TEXT}
@@ -24,7 +24,9 @@ def shape_of(type_: Any, named: Mapping[str, Any], records: dict[str, Shape]) ->
         parts = [shape_of(branch, named, records) for branch in type_]
         # A value may name its record: {"full.Name": {...}}.
         by_name = {name: records[name] for name in map(name_of, type_) if name in records}
-        return Shape({kind for part in parts for kind in part.kinds}, fields=by_name, parts=parts)
+        branches = {name: parts[number] for name, number in branch_numbers(type_).items()}
+        kinds = {kind for part in parts for kind in part.kinds}
+        return Shape(kinds, fields=by_name, parts=parts, branches=branches)
     type_ = definition(type_, named)
     match type_["type"]:
         case "record":
@@ -40,6 +42,7 @@ def shape_of(type_: Any, named: Mapping[str, Any], records: dict[str, Shape]) ->
             kinds,
             ticks_per_ms=_TICKS_PER_MS.get(logical or type_["type"], 0),
             timestamp_ticks_per_ms=_TICKS_PER_MS.get((logical or "").removeprefix("local-"), 0),
+            is_date=logical == "date",
         )
     return Shape({_KINDS.get(logical or type_["type"], Kind.NOTATION)})
 

@@ -45,10 +45,14 @@ class Shape:
     items: Shape | None = None
     parts: list[Shape] = field(default_factory=list)
     """Further shapes of the same value, such as the branches of a union."""
+    branches: dict[str, Shape] = field(default_factory=dict)
+    """The parts of an Avro union, under each name that Avro's own JSON may give them."""
     ticks_per_ms: int = 0
     """How many units of a timestamp here make a millisecond; 0 unless a number here can hold one."""
     timestamp_ticks_per_ms: int = 0
     """The same, but 0 unless the type says that its numbers are times."""
+    is_date: bool = False
+    """Whether its numbers are days since 1970."""
     is_time_text: bool = False
     """Whether it takes a time as ISO text, and nothing else."""
     is_slow: bool = False
@@ -88,6 +92,11 @@ class Shape:
     def has_timestamps(self) -> bool:
         """Whether it is or contains a timestamp that takes numbers."""
         return any(shape.timestamp_ticks_per_ms for shape in self._inside())
+
+    @cached_property
+    def has_times(self) -> bool:
+        """Whether it is or contains a timestamp or a date that takes numbers."""
+        return self.has_timestamps or any(shape.is_date for shape in self._inside())
 
     def _inside(self) -> dict[Shape, list[Shape]]:
         """Returns itself and each shape below it, with those directly inside each."""

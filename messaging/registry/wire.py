@@ -9,7 +9,13 @@ from messaging.languages.interface import HEADER, Coder, CompileError, MissingLi
 from messaging.registry.client import RegisteredSchema, RegistryClient
 from messaging.registry.reading import GoneReferenceError, registered
 
-__all__ = ["HEADER", "Coder", "Schema", "WireCodec", "WireError", "id_of"]
+__all__ = ["HEADER", "WITHOUT_ID", "Coder", "Schema", "WireCodec", "WireError", "id_of"]
+
+WITHOUT_ID = (
+    "The producer probably writes Avro, Protobuf or JSON without a schema id. Give it a Schema Registry "
+    "serializer, or one of the platform's clients: see docs/reference/schemas.md#other-serializers"
+)
+"""Advice for a stream's value that is not in the wire format."""
 
 
 class WireCodec:

@@ -10,10 +10,13 @@ import { coderOf } from "./coders";
 import { InvalidMessage, RegistryError, SettingsError, Unreadable } from "./errors";
 import { type Coder, HEADER, Mismatch, OnlySource, Uncompilable, Unusable } from "./language";
 import { streamOf } from "./letters";
+import { UNLESS_RECOVERING } from "./refusals";
 import { type Registered, Registry, type RegistrySettings } from "./registry";
 import { snapshot, text } from "./values";
 
 const FORBIDDEN = 403;
+const WITHOUT_ID =
+  "The producer probably writes Avro, Protobuf or JSON without a schema id. Give it a Schema Registry serializer, or one of the platform's clients: see docs/reference/schemas.md#other-serializers";
 /** Milliseconds in which a schema that is not there yet may appear: registries of several nodes lag. */
 export const PATIENCE = 2_000;
 /** Milliseconds for which it is then taken for absent. */
@@ -39,6 +42,8 @@ export class Codec {
   readonly #registry: Schemas;
   readonly #schemas = new Map<number, Coder>();
   readonly #newest = new Map<string, Newest>();
+  /** The version in use of each subject; none where the schemas come from their files. */
+  readonly #versions = new Map<string, number | undefined>();
   readonly #readers = new Map<string, Coder | undefined>();
   /** The subjects of the topics' keys. */
   readonly #keySubjects = new Map<string, string>();
@@ -124,7 +129,7 @@ export class Codec {
   /** What a message says, as the newest schema of its stream has it. */
   value(topic: string, bytes: Buffer): unknown {
     const id = idOf(bytes);
-    if (!id) throw new Unreadable(`${bytes.length} bytes that name no schema: ${bytes.toString("hex", 0, 20)}`);
+    if (!id) throw new Unreadable(`${bytes.length} bytes that name no schema: ${bytes.toString("hex", 0, 20)}. ${WITHOUT_ID}`);
     return this.#read(bytes, this.#known(id), this.#readers.get(topic));
   }
 
@@ -151,7 +156,7 @@ export class Codec {
 
   /** A value in the wire format, by the newest schema of a subject. */
   async encode(subject: string, value: unknown): Promise<Buffer> {
-    return written(subject, await this.newest(subject).catch(refuse), value);
+    return this.#written(subject, await this.newest(subject).catch(refuse), value);
   }
 
   /** A message of a topic by its newest schemas; at once if they are known, else from a copy of what it is now. */
@@ -162,12 +167,27 @@ export class Codec {
     const isKnown = known.every((newest) => "found" in newest);
     if (!isKnown) [value, key] = [snapshot(value), snapshot(key)];
     const encoded = ([ofValue, ofKey]: (Coder | undefined)[]): Encoded => {
-      const bytes = value === null ? null : written(subjects[0], ofValue, value);
+      const bytes = value === null ? null : this.#written(subjects[0], ofValue, value);
       if (!ofKey) return { value: bytes, key: plainKey(key) };
       if (!ofKey.writeKey) throw new InvalidMessage(`the schema ${subjects[1]} is not Avro, and keys are text or Avro`);
       return { value: bytes, key: ofKey.writeKey(key, bytes && ofValue?.members && (key ?? null) === null ? ofValue.members(value) : value) };
     };
     return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded, refuse);
+  }
+
+  #written(subject: string, schema: Coder | undefined, value: unknown): Buffer {
+    if (!schema) {
+      const ofStream = `${UNLESS_RECOVERING} correct the name, or add its stream to the catalogue and deploy it`;
+      throw new InvalidMessage(`there is no schema ${subject} to write it by. ${ofStream}. To write to a plain topic, use sendBytes`);
+    }
+    try {
+      return schema.write(value);
+    } catch (error) {
+      const version = this.#versions.get(subject);
+      if (!(error instanceof InvalidMessage && version)) throw error;
+      const advice = "if the schema has changed since, deploy it and restart this producer";
+      throw new InvalidMessage(`${error.message} (version ${version} of ${subject}; ${advice})`);
+    }
   }
 
   #read(bytes: Buffer, writer: Coder, reader = writer): unknown {
@@ -236,7 +256,9 @@ export class Codec {
       return companion !== undefined;
     };
     try {
-      return await this.#coder(found, isChosen);
+      const coder = await this.#coder(found, isChosen);
+      if (this.#registry instanceof Registry) this.#versions.set(subject, found.version);
+      return coder;
     } catch (error) {
       // Keys in such a language stay bytes.
       if (error instanceof Unusable && subject.endsWith("-key") && this.#languages.get(found.id) !== "AVRO") return { id: found.id } as Coder;
@@ -296,9 +318,4 @@ function plainKey(key: unknown): Buffer | null {
 
 function refuse(error: unknown): never {
   throw error instanceof Unusable ? new SettingsError(error.message) : error;
-}
-
-function written(subject: string, schema: Coder | undefined, value: unknown): Buffer {
-  if (!schema) throw new InvalidMessage(`there is no schema ${subject} to write it by`);
-  return schema.write(value);
 }

@@ -124,7 +124,7 @@ function missingPartition(topic: string, partition: number): string {
 
 function missingTopic(name: string): string {
   if (name.split(", ").every((one) => streamOf(one) !== one)) {
-    return `there is no dead letter queue ${name}. ${UNLESS_RECOVERING} set deadLetters.queues of the stream in ${CATALOGUE} and run \`pulumi up\`, or consume with enableDLQ: false. ${IF_DELETED}`;
+    return `there is no dead letter queue ${name}. ${UNLESS_RECOVERING} set deadLetters.queues of the stream in ${CATALOGUE} and run \`pulumi up\`, or consume with enableDLQ: false, as a plain topic needs. ${IF_DELETED}`;
   }
   const deleted = "If the topic was deleted, restore it before anything creates it again: see docs/restore.md#a-topic-was-deleted";
   return `there is no topic ${name}. ${UNLESS_RECOVERING} correct the name, or add its stream to ${CATALOGUE} and run \`pulumi up\`. ${deleted}`;

@@ -1,7 +1,10 @@
 /** Waits for the work that a handler or callback returns, or refuses what would never run. */
 
+import { ChildProcess } from "node:child_process";
+import { once } from "node:events";
 import { IncomingMessage } from "node:http";
 import { types } from "node:util";
+import { Worker } from "node:worker_threads";
 
 import { Fatal, SettingsError } from "./errors";
 import { notFunction } from "./mistakes";
@@ -28,7 +31,7 @@ export function notInjected(result: unknown): string | undefined {
 
 /**
  * Settles when all work in a result is done; undefined if there is none. It waits for all parts even after one has
- * failed, or the next attempt would overlap with them. An HTTP response with a failure counts as an error.
+ * failed, or the next attempt would overlap with them. A failed HTTP response or process counts as an error.
  */
 export function finished(name: string, result: unknown, seen?: Set<unknown>): Promise<void> | undefined {
   if (result === null || (typeof result !== "object" && typeof result !== "function")) return undefined;
@@ -36,10 +39,29 @@ export function finished(name: string, result: unknown, seen?: Set<unknown>): Pr
     return Promise.resolve<unknown>(result).then((value) => finished(name, value, seen));
   }
   if (Array.isArray(result) || types.isSet(result) || types.isMap(result)) return allFinished(name, result as Iterable<unknown>, seen ?? new Set());
+  if (result instanceof ChildProcess) return processEnded(name, result);
+  if (result instanceof Worker) return workerEnded(name, result);
   if (isFailedResponse(result) || isFailedIncoming(result)) return Promise.reject(errorOf(name, result));
   if ("subscribe" in result && "pipe" in result) return Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_SUBSCRIBED}`)));
   const isLazy = types.isGeneratorObject(result) || (Symbol.toStringTag in result && result[Symbol.toStringTag] === "Iterator Helper");
   return isLazy ? Promise.reject(new Fatal(new SettingsError(`the ${name} returned ${NOT_ITERATED}`))) : undefined;
+}
+
+/** The error leaves out the command's arguments, which may hold secrets. */
+async function processEnded(name: string, child: ChildProcess): Promise<void> {
+  if (child.exitCode === null && child.signalCode === null) {
+    // A full pipe that nobody reads would block the process.
+    for (const output of [child.stdout, child.stderr]) if (output?.readableFlowing === null) output.resume();
+    await once(child, "exit");
+  }
+  if (child.exitCode !== 0) throw new Error(`the ${name} returned a process that ended with ${child.signalCode ?? `the code ${child.exitCode}`}`);
+}
+
+/** A worker that has already ended no longer has its code. */
+async function workerEnded(name: string, worker: Worker): Promise<void> {
+  if (worker.threadId === -1) return;
+  const [code] = (await once(worker, "exit")) as [number];
+  if (code !== 0) throw new Error(`the ${name} returned a worker thread that ended with the code ${code}`);
 }
 
 interface HttpResponse {

@@ -134,6 +134,12 @@ test("what does not fit is refused by its field", async () => {
   }
 });
 
+test("an error at a first message names the way on", async () => {
+  await assert.rejects(async () => codec.message("plain", GOOD), /sendBytes/);
+  await assert.rejects(async () => codec.message("sensor-data", { ...GOOD, city: "Delft" }), /city.*version \d+ of sensor-data-value.*restart/);
+  assert.throws(() => codec.value("sensor-data", Buffer.from([2])), /without a schema id.*serializer/);
+});
+
 test("a key is read by its own schema, or as it is", async () => {
   assert.deepEqual(plain(await keyOf("sensor-data", record("00 KEY 06732d31"))), { sensor_id: "s-1" });
   assert.equal(await keyOf("sensor-data", Buffer.from("s-1")), "s-1");

@@ -103,7 +103,7 @@ class FakeProducer(Producer):
 
     def _connect(self, kafka: Mapping[str, Any] | None, registry: Mapping[str, str] | None) -> None:
         del kafka, registry
-        self._codec = Codec(FakeRegistry(self._catalogue))
+        self._codec = Codec(FakeRegistry(self._catalogue), is_deployed=False)
         self._delivery_seconds = 0
         self._poller = cast("Any", self._topics)
 

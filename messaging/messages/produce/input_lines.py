@@ -4,6 +4,7 @@ import codecs
 import io
 import itertools
 import json
+import logging
 import shutil
 import sys
 import tempfile
@@ -16,9 +17,12 @@ from typing import IO
 from messaging.errors import CommandError, MessagingError
 from messaging.texts.text import MIB
 
+log = logging.getLogger(__name__)
+
 MAX_LINE_BYTES = 64 * MIB
 _SHOWN = 10
 """Number of faults that are listed for a file."""
+_MAC_LINE_ENDS = "If they are old Mac line ends, convert them with `tr '\\r' '\\n'`. To keep them, use --raw"
 
 
 @contextmanager
@@ -64,7 +68,21 @@ def checked[Record](
             more = [f"and {count - _SHOWN} more"] if count > _SHOWN else []
             raise CommandError("\n".join(["nothing was written:", *problems, *more]))
         stream.seek(begin)
-    return (_record(number, line, make, raw=raw) for number, line in _lines(stream, raw=raw))
+    lines = _lines(stream, raw=True) if raw else _warning_of_returns(_lines(stream, raw=False))
+    return (_record(number, line, make, raw=raw) for number, line in lines)
+
+
+def _warning_of_returns(lines: Iterator[tuple[int, bytes]]) -> Iterator[tuple[int, bytes]]:
+    """Pass the lines on, and warn of the first that has a carriage return inside."""
+    for number, line in lines:
+        if b"\r" in line.strip():
+            log.warning(
+                "warning: line %d has carriage returns, but is one message. %s", number, _MAC_LINE_ENDS
+            )
+            yield number, line
+            break
+        yield number, line
+    yield from lines
 
 
 def _whole_json_advice(content: bytes) -> str:
@@ -99,7 +117,10 @@ def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
             pieces = _from_utf16(pieces)
     number = 1
     line = bytearray()
-    for piece in itertools.chain(pieces, [b"\n"]):
+    for given in itertools.chain(pieces, [None]):
+        if given is None and not raw and b"\r" in line.strip():
+            raise CommandError(f"line {number} has carriage returns, and no line feed. {_MAC_LINE_ENDS}")
+        piece = b"\n" if given is None else given
         line += piece
         if len(line) - piece.endswith(b"\n") > MAX_LINE_BYTES:
             raise CommandError(f"line {number} is longer than the limit of {MAX_LINE_BYTES // MIB} MiB")

@@ -1,7 +1,6 @@
 """Turns what ``messaging topic produce`` is given into keys and values that fit the topic's schemas."""
 
 import logging
-import os
 import re
 from collections.abc import Mapping
 from contextlib import suppress
@@ -15,6 +14,8 @@ from messaging.admin.codec import TopicCodec
 from messaging.admin.subjects import pretty
 from messaging.admin.timed_reads import Deadline, attempt
 from messaging.errors import CommandError, MessagingError, unknown
+from messaging.languages.interface import AVRO
+from messaging.messages.produce import typed_json
 from messaging.messages.produce.schema_fitting import SchemaFitter
 from messaging.registry.client import RegisteredSchema, RegistryError
 from messaging.registry.wire import Coder, WireError, id_of
@@ -27,6 +28,10 @@ _SAMPLE_OFFSETS = 3
 """Offsets sampled at the end of each partition, to learn what a topic without a subject holds."""
 _SAMPLE_PARTITIONS = 10
 _SAMPLE_SECONDS = 3.0
+
+
+class ValueMisfitError(WireError):
+    """The value, not the key, does not fit its schema."""
 
 
 class Outgoing:
@@ -61,7 +66,8 @@ class Outgoing:
         of_value = None if text is None else self._value_schema
         key = self._key
         if self._separator and text is not None:
-            key, separator, text = os.fsdecode(text).partition(self._separator)
+            line = text if isinstance(text, str) else text.decode(errors="surrogateescape")
+            key, separator, text = line.partition(self._separator)
             if not separator:
                 raise CommandError(f"there is no {self._separator!r} between a key and a value")
             if key.startswith('{"') and not _is_json(key):
@@ -69,7 +75,7 @@ class Outgoing:
                     f"the first {self._separator!r} is inside JSON, not behind a key. If the line has a key, "
                     "choose another separator, such as \\t"
                 )
-        message = self._with_key(message_of(text, key, of_value, self._key_schema))
+        message = self._with_key(self._message(text, key, of_value, self._key_schema))
         if message["key"] is None and self._key_schema:  # the schema allows null; the clients encode it, too
             message["key"] = self._key_schema.write_json(None)
         return message
@@ -90,6 +96,18 @@ class Outgoing:
         if codec:
             self._require_schemas(message)
         return self._with_key(message)
+
+    def _message(
+        self, text: str | bytes | None, key: str | None, of_value: Coder | None, of_key: Coder | None
+    ) -> dict[str, Any]:
+        """Like `message_of`; if the value does not fit, the error names the version in use."""
+        try:
+            return message_of(text, key, of_value, of_key)
+        except ValueMisfitError as error:
+            version = self._value_version.version if self._value_version else 0
+            raise WireError(
+                f"{error} (version {version} of {self._subject}; if the schema's file is newer, deploy it)"
+            ) from None
 
     def _require_schemas(self, message: Mapping[str, Any]) -> None:
         """Refuse a key or value without a schema if the topic has a schema for it."""
@@ -135,7 +153,7 @@ class Outgoing:
             has_key = self._key is not None or any(
                 content.get(name) is not None for name in ("key", "keyBase64")
             )
-            message = message_of(text, None, schema, None if has_key else self._key_schema)
+            message = self._message(text, None, schema, None if has_key else self._key_schema)
             parts = {part: data for part, data in message.items() if data is not None}
         if key is not None and (schema := self._key_schema):
             parts["key"] = _key(key if isinstance(key, str) else record.json_line(key), schema)
@@ -260,23 +278,32 @@ def message_of(
 ) -> dict[str, Any]:
     """Return arguments for a producer, encoded by the schemas, if any. No text is a tombstone."""
     value: Any = _json(text) if of_value and text is not None else None
-    data = of_value.write_json(value) if of_value and text is not None else encoded(text)
+    try:
+        data = typed_json.written(of_value, value) if of_value and text is not None else encoded(text)
+    except WireError as error:
+        raise ValueMisfitError(str(error)) from None
     if of_key is None:
         return {"value": data, "key": encoded(key)}
     if key is not None:
         return {"value": data, "key": _key(key, of_key)}
     # keys of the catalogue's streams repeat fields of the message
     fields = of_key.fields
-    if not (fields and isinstance(value, dict) and value.keys() >= set(fields)):
+    if not (of_value and data and fields and isinstance(value, dict) and value.keys() >= set(fields)):
         return {"value": data, "key": None}
-    return {"value": data, "key": of_key.write_json({field: value[field] for field in fields})}
+    try:
+        return {"value": data, "key": of_key.write_json({field: value[field] for field in fields})}
+    except WireError:
+        if not (of_value.kind == AVRO and of_value.fields):
+            raise
+    plain = of_value.read(data, logical=False)  # without the names of branches
+    return {"value": data, "key": of_key.write_json({field: plain.get(field) for field in fields})}
 
 
 def _key(text: str, schema: Coder) -> bytes:
     """Return a key as typed: JSON, or the plain value of its only field."""
     fields = schema.fields
     if fields is not None and (len(fields) != 1 or text.lstrip().startswith("{")):
-        return schema.write_json(_json(text))
+        return typed_json.written(schema, _json(text))
     number_or_text: list[Any] = [text]
     with suppress(CommandError):
         number_or_text.append(_json(text))
@@ -285,7 +312,7 @@ def _key(text: str, schema: Coder) -> bytes:
     problems = []
     for value in number_or_text:
         try:
-            return schema.write_json({fields[0]: value} if fields else value)
+            return typed_json.written(schema, {fields[0]: value} if fields else value)
         except WireError as error:
             problems.append(error)
     raise problems[-1]
@@ -309,5 +336,5 @@ def _json(text: str | bytes) -> Any:
 
 
 def encoded(text: str | bytes | None) -> bytes | None:
-    """Return the original bytes, even if a terminal sends invalid UTF-8."""
-    return os.fsencode(text) if isinstance(text, str) else text
+    """Return UTF-8 in any locale; invalid bytes from a terminal stay as they are."""
+    return text.encode(errors="surrogateescape") if isinstance(text, str) else text

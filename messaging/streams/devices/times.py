@@ -1,4 +1,7 @@
-"""Brings the times in a payload to the unit of their fields, and refuses those in another unit. Pure."""
+"""Brings the times in a payload to the unit of their fields, and refuses those in another unit. Pure.
+
+`messaging topic produce` checks its input with the same code.
+"""
 
 import math
 import re
@@ -20,14 +23,31 @@ _LAST_NS = 253_402_300_800 * 10**9
 """The end of the year 9999."""
 _NEVER = 2**63 - 1
 """The largest long, which programs send for a time that never comes."""
+_LAST_DAY = 2_932_896
+"""The last day of the year 9999."""
+_NEVER_DAY = 2**31 - 1
 _DIGITS = re.compile(r"[0-9]{1,20}(\.[0-9]{1,9})?")
+
+
+class TimeError(WireError):
+    """A number would be stored as another time than was meant."""
+
+    def __init__(self, problem: str, for_devices: str, unit: str = "") -> None:
+        """`unit` is the one that the number probably has."""
+        super().__init__(f"{problem}. {for_devices}")
+        self.problem = problem
+        self.unit = unit
+
+
+def checked(content: Any, message: Shape, unit: str = "") -> Any:
+    """Converts timestamps at any depth from `unit`, if one is given; raises a TimeError for a wrong time."""
+    return _of_value(content, [message], unit, "") if message.has_times else content
 
 
 def in_field_units(content: Any, rules: PayloadRules, coder: Coder) -> Any:
     """Converts the numbers in timestamps, at any depth, and in the field of ``arrivalTime``."""
     message = coder.shape
-    if message.has_timestamps:
-        content = _of_value(content, [message], rules.time_unit, "")
+    content = checked(content, message, rules.time_unit)
     name = rules.arrival_time
     field = message.fields.get(name)
     if field and not field.has_timestamps and isinstance(content, dict):
@@ -53,23 +73,28 @@ def _refuse_number(value: Any, name: str, rules: PayloadRules) -> None:
 
 def _of_value(value: Any, shapes: Sequence[Shape], unit: str, path: str) -> Any:
     parts = [part for shape in shapes for part in shape.with_parts]
-    if not any(part.has_timestamps for part in parts):
+    if not any(part.has_times for part in parts):
         return value
     if isinstance(value, list):
         items = [part.items for part in parts if part.items]
         return [_of_value(item, items, unit, path) for item in value]
     if isinstance(value, dict):
+        branches = [part.branches for part in parts] if len(value) == 1 else []
         return {
             name: _of_value(
                 member,
-                [shape for part in parts for shape in part.of_member(name)],
+                [shape for part in parts for shape in part.of_member(name)]
+                + [by_name[name] for by_name in branches if name in by_name],
                 unit,
                 f"{path}.{name}" if path else name,
             )
             for name, member in value.items()
         }
     # In a union with a plain number, a number need not be a time.
-    ticks = {part.timestamp_ticks_per_ms for part in parts if Kind.NUMBER in part.kinds and not part.parts}
+    numeric = [part for part in parts if Kind.NUMBER in part.kinds and not part.parts]
+    if numeric and all(part.is_date for part in numeric):
+        return _days(value, path)
+    ticks = {part.timestamp_ticks_per_ms for part in numeric}
     if len(ticks) != 1 or not min(ticks):
         return value
     if isinstance(value, str):
@@ -110,26 +135,36 @@ def _likely_unit(number: Any) -> str:
     return next((unit for unit, factor in _NS_PER_UNIT.items() if first <= number * factor < last), "")
 
 
+def _days(value: Any, path: str) -> Any:
+    if _is_number(value) and value > _LAST_DAY and value != _NEVER_DAY:
+        raise TimeError(
+            f"{path or 'it'} is {shown(value)}, which would be stored as a date after the year 9999",
+            'Devices must send the days since 1970, or text such as "2026-01-31"',
+        )
+    return value
+
+
 def _ticks(value: Any, ticks_per_ms: int, unit: str, path: str) -> Any:
     if not _is_number(value) or (value == _NEVER and not unit):
         return value
     ns_per_tick = _NS_PER_MS // ticks_per_ms
     ns_per_unit = _NS_PER_UNIT[unit] if unit else ns_per_tick
     if unit and not 0 <= value * ns_per_unit < _LAST_NS:
-        raise WireError(
-            f"{path or 'it'} is {shown(value)}, which in {unit} is not a time from 1970 to 9999. "
-            "All devices of a stream must send the unit in its mqtt.timeUnit"
+        raise TimeError(
+            f"{path or 'it'} is {shown(value)}, which in {unit} is not a time from 1970 to 9999",
+            "All devices of a stream must send the unit in its mqtt.timeUnit",
         )
     if (guess := _likely_unit(value)) and _NS_PER_UNIT[guess] != ns_per_unit:
         when = "in 1970" if _NS_PER_UNIT[guess] > ns_per_unit else "after the year 9999"
-        raise WireError(
-            f"{path or 'it'} is {value}, which would be stored as a time {when}. "
-            f"If devices send {guess}, set mqtt.timeUnit: {guess}"
+        raise TimeError(
+            f"{path or 'it'} is {value}, which would be stored as a time {when}",
+            f"If devices send {guess}, set mqtt.timeUnit: {guess}",
+            guess,
         )
     if value * ns_per_unit >= _LAST_NS:
-        raise WireError(
-            f"{path or 'it'} is {shown(value)}, which would be stored as a time after the year 9999. "
-            "Devices must count from 1970, in the unit of the field or of mqtt.timeUnit"
+        raise TimeError(
+            f"{path or 'it'} is {shown(value)}, which would be stored as a time after the year 9999",
+            "Devices must count from 1970, in the unit of the field or of mqtt.timeUnit",
         )
     return round(Decimal(str(value)) * ns_per_unit / ns_per_tick) if unit else value
 

@@ -2,9 +2,11 @@
 
 import asyncio
 import sqlite3
+import subprocess
 import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import closing, contextmanager
+from multiprocessing import Process
 from multiprocessing.pool import ThreadPool
 from unittest.mock import MagicMock
 
@@ -147,3 +149,37 @@ def test_returning_a_pools_result_or_an_unentered_context_manager_is_refused():
         for handle in (unentered, lambda _: pool.apply_async(refuse), lambda _: pool.imap(refuse, [1])):
             with pytest.raises(SettingsError):
                 deliver(handle, [message(1)])
+
+
+def test_a_returned_process_is_refused_until_it_has_ended():
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as process, pytest.raises(SettingsError):
+        deliver(lambda _: process, [message(1)])
+
+    assert deliver(lambda _: process, [message(1)]).processed
+
+
+def test_a_returned_process_of_asyncio_or_multiprocessing_is_refused():
+    async def run():
+        process = await asyncio.create_subprocess_exec("cat", stdin=subprocess.PIPE)
+        try:
+            await deliver_async(lambda _: process, [message(1)])
+        finally:
+            await process.communicate(b"")
+
+    with pytest.raises(SettingsError):
+        asyncio.run(run())
+    with pytest.raises(SettingsError):
+        deliver(lambda _: Process(), [message(1)])
+
+
+def test_a_returned_thread_is_refused_until_it_has_ended():
+    may_end = threading.Event()
+    thread = threading.Thread(target=may_end.wait, daemon=True)
+    thread.start()
+
+    with pytest.raises(SettingsError):
+        deliver(lambda _: [thread], [message(1)])
+    may_end.set()
+    thread.join()
+
+    assert deliver(lambda _: thread, [message(1)]).processed

@@ -70,3 +70,16 @@ def test_a_file_may_be_a_pipe(tmp_path):
     with input_lines.source(pipe) as stream:
         assert list(input_lines.checked(stream, str, raw=False)) == ["a", "b"]
     writer.join()
+
+
+@pytest.mark.parametrize("content", [b"a:1\rb:2", b"a:1\rb:2\r"])
+def test_a_file_with_old_mac_line_ends_is_refused_unless_raw(content):
+    with pytest.raises(CommandError, match="carriage returns"):
+        read(content)
+
+    assert read(content, raw=True) == [b"a:1\rb:2"]
+
+
+def test_carriage_returns_inside_lines_are_kept_with_one_warning(caplog):
+    assert read(b"a\r\nb\rc\nd\re\nf") == ["a", "b\rc", "d\re", "f"]
+    assert ["line 2" in text for text in caplog.messages] == [True]
