@@ -15,6 +15,7 @@ from messaging.config.fields import Fault, Fields
 from messaging.config.rules import Key, ValueRule
 from messaging.conventions import recovered
 from messaging.texts.slips import is_typo, squashed
+from messaging.texts.text import shell_word
 from messaging.workspace.stack_files import PREFIX, entries
 
 _Path = tuple[str, ...]
@@ -26,6 +27,7 @@ _OF_STACK_FILES = ("config", "environment", "secretsprovider", "encryptedkey", "
 """Pulumi's own keys at the top of a stack's file. Those of a project's file are like none of ours."""
 _ENCRYPTED = "secure"
 """The only key of a value that is encrypted in the file."""
+_OUTSIDE = "is outside of `config`"
 _MOST_PLACES = 5
 
 
@@ -172,7 +174,7 @@ class _Sorter:
             prefix, _, rest = name.partition(":")
             is_ours = rest and (prefix == self._project or is_typo(prefix, PREFIX))
             places = self._find((), key, value) or ([(rest,)] if is_ours else [])
-            self._refuse((name,), value, places, "is outside of `config`", written_as=name)
+            self._refuse((name,), value, places, _OUTSIDE, written_as=name)
 
     def finish(self) -> None:
         """Look at the values' own keys, at each level. Afterwards, only known keys are left."""
@@ -265,9 +267,13 @@ class _Sorter:
         else:
             ways = " or as ".join(f"`{self._as_yaml(place)}`" for place in places[:_MOST_PLACES])
             advice = f"Write it in `config` as {ways}"
-            if len(path) == len(places) == 1 and places[0][1:]:
+            if len(path) == len(places) == 1 and places[0][1:] and why != _OUTSIDE:
                 dotted = "".join(f'["{name}"]' if "." in name else f".{name}" for name in places[0])[1:]
-                advice += f". With `pulumi config set`, that is --path '{self._project}:{dotted}'"
+                old = shell_word(written_as or f"{self._project}:{path[0]}", "KEY")
+                advice += (
+                    f". Or run `pulumi config rm {old}` and "
+                    f"`pulumi config set --path '{self._project}:{dotted}' VALUE`"
+                )
         self.faults.append(Fault(path, f"{why}. {advice}", written_as=written_as))
         if len(places) == 1 and _NAME not in places[0]:
             _put(self.values, places[0], _with_texts_as_keys(value))
