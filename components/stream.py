@@ -52,6 +52,8 @@ class MqttArgs(TypedDict, total=False):
     """The field that gets the time of arrival at the bridge, unless the payload has it."""
     time_unit: Literal["seconds", "milliseconds", "microseconds", "nanoseconds"]
     """The unit of the numbers that devices send for timestamps and for the field of ``arrival_time``."""
+    time_zone: str
+    """The zone of the times that devices send as text without one, such as ``"Europe/Berlin"``."""
     constants: Mapping[str, Any]
     """Values for fields that the payload lacks, such as ``{"unit": "celsius"}``."""
     unknown_fields: Literal["reject", "ignore"]

@@ -81,7 +81,7 @@ class Shape:
     @cached_property
     def is_costly(self) -> bool:
         """Whether checking even a small value can take long, because a part is slow or recursive."""
-        inside = self._inside()
+        inside = self.inside()
         try:
             TopologicalSorter(inside).prepare()
         except CycleError:
@@ -91,14 +91,14 @@ class Shape:
     @cached_property
     def has_timestamps(self) -> bool:
         """Whether it is or contains a timestamp that takes numbers."""
-        return any(shape.timestamp_ticks_per_ms for shape in self._inside())
+        return any(shape.timestamp_ticks_per_ms for shape in self.inside())
 
     @cached_property
     def has_times(self) -> bool:
         """Whether it is or contains a timestamp or a date that takes numbers."""
-        return self.has_timestamps or any(shape.is_date for shape in self._inside())
+        return self.has_timestamps or any(shape.is_date for shape in self.inside())
 
-    def _inside(self) -> dict[Shape, list[Shape]]:
+    def inside(self) -> dict[Shape, list[Shape]]:
         """Returns itself and each shape below it, with those directly inside each."""
         inside: dict[Shape, list[Shape]] = {}
         waiting = [self]

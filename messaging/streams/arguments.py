@@ -45,7 +45,12 @@ _INSTEAD = {
 _SNAKE_CASE = {"keyCompatibility": "key_compatibility", "deadLetters": "dead_letters"} | {
     key: argument for argument, key in _SIZE.items()
 }
-_MQTT_KEYS = {"arrival_time": "arrivalTime", "time_unit": "timeUnit", "unknown_fields": "unknownFields"}
+_MQTT_KEYS = {
+    "arrival_time": "arrivalTime",
+    "time_unit": "timeUnit",
+    "time_zone": "timeZone",
+    "unknown_fields": "unknownFields",
+}
 DEFAULT_PARTITIONS = 1
 DEFAULT_RETENTION = "7d"
 
@@ -70,6 +75,8 @@ def unknown_arguments(args: Mapping[str, Any], known: tuple[str, ...]) -> list[s
 
 class _Arguments(CatalogueReader):
     """Gives each schema the name of a file, so that the catalogue's reader can check it."""
+
+    _has_levels_of_files = False
 
     def __init__(self) -> None:
         super().__init__(Path())

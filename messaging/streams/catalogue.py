@@ -25,12 +25,13 @@ from messaging.streams import (
 )
 from messaging.streams.catalogue_entries import EntryReader
 from messaging.streams.catalogue_files import FILE
-from messaging.streams.catalogue_keys import CATALOGUE, UNSET
+from messaging.streams.catalogue_keys import CATALOGUE, STRING_KEY, UNSET
 from messaging.streams.catalogue_names import entries_with_paths, name_faults
 from messaging.streams.catalogue_versions import VersionReader
 from messaging.streams.devices.faults import payload_faults
 from messaging.streams.model import Catalogue, PayloadRules, ServiceRights, StreamEntry, entry_files
 from messaging.streams.service_rights import service_faults
+from messaging.texts import slips
 from messaging.texts.phrases import phrase
 
 __all__ = ["FILE", "CatalogueError", "CatalogueReader", "load", "plain_topic"]
@@ -64,6 +65,9 @@ def plain_topic(name: str, entry: Mapping[str, Any]) -> tuple[StreamEntry, list[
 
 class CatalogueReader(EntryReader, VersionReader):
     """Reads a catalogue's folder and collects its faults. Use each instance only once."""
+
+    _has_levels_of_files = True
+    """Whether a fault may say where in a file a key belongs."""
 
     def unread_files(self) -> list[str]:
         """Warnings of files that are not read, which explain why schemas seem unused; unless a fault does."""
@@ -143,8 +147,11 @@ class CatalogueReader(EntryReader, VersionReader):
                 # A wrong default is one fault, however many entries take it.
                 path = completed.origins.get(fault.path, fault.path)
                 written = replace(fault, path=path)
-                is_file = bool(self._files.documents)  # a Stream's arguments have other levels
-                problem = misplaced_keys.problem(written, completed.document) if is_file else fault.problem
+                problem = (
+                    misplaced_keys.problem(written, completed.document)
+                    if self._has_levels_of_files
+                    else fault.problem
+                )
                 self._fault(path, phrase(problem, _advice(written, completed.document)))
         self._invalid_paths = {fault.path for fault in faults}
         for entry in values["streams"].values():
@@ -229,8 +236,10 @@ def _advice(fault: Fault, document: Any) -> str:
             return schema_paths.advice(file, is_key=False) if fault.problem.startswith(INVALID_NAME) else ""
         case ("streams", name, "key" | "value" as part) if not fault.is_missing:
             given = {str(key): entry for key, entry in document["streams"].items()}[name][part]
-            advice = schema_paths.advice(given, is_key=part == "key")
-            return advice or (_WITHOUT_SCHEMA if part == "value" else "")
+            if part == "key" and slips.word(str(given), [STRING_KEY]):
+                return "" if fault.example else f". Write it as {STRING_KEY}"
+            advice = "" if fault.example else schema_paths.advice(given, is_key=part == "key")
+            return advice or (_WITHOUT_SCHEMA if part == "value" and not fault.example else "")
         case (*_, "settings", _) if fault.problem.startswith("is empty"):
             return f". To leave the setting out, write {UNSET}"
         case ("services", name) if fault.problem.startswith(INVALID_NAME):

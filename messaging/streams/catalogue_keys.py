@@ -8,7 +8,9 @@ import json
 import re
 from dataclasses import replace
 from decimal import Decimal
+from functools import cache
 from typing import Any
+from zoneinfo import available_timezones
 
 from messaging.config.fields import Fields
 from messaging.config.rules import (
@@ -31,6 +33,7 @@ from messaging.languages.compatibility import LEVELS
 from messaging.streams import age_limit, catalogue_patterns
 from messaging.streams.schema_paths import HERE
 from messaging.streams.service_rights import GROUP, GROUPS, PREFIX, PREFIXES
+from messaging.texts import slips
 
 ENVIRONMENTS = ("dev", "prod")
 """The environments. A stack that the catalogue does not name counts as its environment."""
@@ -68,6 +71,22 @@ def _json(value: Any) -> Any:
         return None
 
 
+@cache
+def _zones() -> dict[str, str]:
+    """The time zones by their names in lower case. `localtime` would be another one in the bridge."""
+    return {name.lower(): name for name in available_timezones() - {"localtime"}}
+
+
+def _zone(value: Any) -> str | None:
+    return _zones().get(value.lower()) if value and isinstance(value, str) else None
+
+
+def _meant_zones(given: Any) -> list[str]:
+    """The zones with this city, such as Europe/Berlin for Berlin."""
+    city = slips.squashed(str(given).rpartition("/")[2])
+    return sorted(name for name in _zones().values() if slips.squashed(name.rpartition("/")[2]) == city)
+
+
 def is_unset(value: object) -> bool:
     """Whether a setting's value leaves the setting out."""
     return str(value).lower() == UNSET
@@ -83,6 +102,9 @@ def _or_unset(rule: ValueRule) -> ValueRule:
 
 
 _CONSTANT = scalar("text, a number, true, false, a list or a mapping; put a date in quotes", _json, {}, None)
+_ZONE = scalar(
+    "a time zone of the IANA database", _zone, {"type": "string"}, "", "Europe/Berlin", spelled=_meant_zones
+)
 _LEAST_DECIMAL = 0.001
 """Java writes smaller numbers with an exponent, such as ``1.0E-4``."""
 _RATIO = scalar("a number from 0 to 1", _ratio, {"type": "number", "minimum": 0, "maximum": 1}, "")
@@ -226,6 +248,8 @@ _STREAM = (
             Key("timeUnit", choice("seconds", "milliseconds", "microseconds", "nanoseconds"),
                 "the unit of the numbers that devices send for timestamps and for the field of `arrivalTime`",
                 ""),
+            Key("timeZone", _ZONE, "the zone of the timestamps that devices send as text without one", "",
+                follows="UTC in Avro; Protobuf rejects them"),
             Key("constants", mapping_of(_CONSTANT, allowed="field"),
                 "values for fields that the payload lacks, such as `unit: celsius`", ""),
             Key("unknownFields", choice("reject", "ignore"),

@@ -25,7 +25,8 @@ def lines(folder: str, faults: Iterable[Fault], paths: Mapping[Fault, tuple[str,
     yield from (_line(folder, fault) for fault in single)
     for alike in kinds.values():
         if len(alike) > _MOST_ALIKE:
-            yield from (_line(folder, fault) for fault in alike[:_EXAMPLES])
+            first, second = (_line(folder, fault) for fault in alike[:_EXAMPLES])
+            yield from (first, second.partition(" Valid here: ")[0])
             places = [*dict.fromkeys(f"{folder}/{file}:{line}" for file, line, _ in alike[_EXAMPLES:])]
             yield f"{len(alike) - _EXAMPLES} more like these: {short_list(places, shown=3)}."
 

@@ -1,5 +1,6 @@
 """Says where a key belongs that the catalogue has, but at another level. Pure."""
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from typing import Any
@@ -20,11 +21,14 @@ def problem(fault: Fault, document: object) -> str:
     if not fault.problem.startswith(UNKNOWN):
         return fault.problem
     *parents, name = fault.path
+    similar = re.search(r"Did you mean (\S+)\?", fault.problem)
+    if similar and squashed(similar[1]) == squashed(name):
+        return fault.problem
     if parents == [] and (section := _section_of_entry(document, name)):
         return f"is not known here. If it is an entry, indent it below `{section}:`"
     if places := _places(tuple(parents), name):
         return f"is not known here. It belongs at {' or '.join(places)}"
-    if parents == [] and "Did you mean" not in fault.problem:
+    if parents == [] and not similar:
         return f"{fault.problem}. If it only holds YAML anchors, call it {FOR_ANCHORS}{name.lstrip('._')}"
     return fault.problem
 
@@ -61,24 +65,19 @@ def _places(parents: Keys, name: str) -> list[str]:
     entry = parents[:1] if parents[:1] == (DEFAULTS.path,) else parents[:2]
     below = parents[len(entry) :]
     fitting = _by_name(parents[0]).get(squashed(name), []) if parents else []
-    if any(_is_at(path[:-1], below) and squashed(path[-1]) == squashed(name) for path in fitting):
-        return []  # it is only misspelled
     if fitting:
-        return [".".join((*entry, *_filled(path, below))) for path in fitting]
+        nearest = [path for path in fitting if path[:1] == below[:1]] or fitting
+        return [".".join((*entry, *_filled(path, below))) for path in nearest]
     top = next((key for key in _TOP if squashed(key) == squashed(name)), "")
     if parents:
         return [_at_top(top)] if top else []
-    paths = [] if top else _by_name("streams").get(squashed(name), [])
+    paths = _by_name("streams").get(squashed(name), [])
     shared = [path for path in paths if path in _by_name(DEFAULTS.path).get(squashed(name), [])]
     return [
         ".".join((*start, *_filled(path, ())))
         for start, chosen in ((("streams", "NAME"), paths), ((DEFAULTS.path,), shared))
         for path in chosen[:1]
     ]
-
-
-def _is_at(pattern: Keys, path: Keys) -> bool:
-    return len(pattern) == len(path) and all(a in (b, _ANY) for a, b in zip(pattern, path, strict=True))
 
 
 def _filled(path: Keys, given: Keys) -> Iterator[str]:

@@ -62,6 +62,8 @@ class PayloadRules:
     ignores_unknown: bool = False
     time_unit: str = ""
     """The unit of the payload's times; empty if each has that of its field."""
+    time_zone: str = ""
+    """The IANA zone of the payload's times that name none; empty for UTC."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -85,6 +85,7 @@ def payload_rules(entry: Mapping[str, Any]) -> PayloadRules:
         is_binary=entry["payload"] == "protobuf",
         ignores_unknown=entry["unknownFields"] == "ignore",
         time_unit=entry["timeUnit"],
+        time_zone=entry["timeZone"],
     )
 
 

@@ -58,3 +58,19 @@ test("a name that stands twice, a missing file and a path outside of the folder 
   assert.throws(() => producerOf(context, { "streams.yaml": `include: [a.yaml]\n${topic}` }), /SettingsError.*a\.yaml/);
   assert.throws(() => producerOf(context, { "streams.yaml": `include: [../*.yaml]\n${topic}` }), /SettingsError.*include/);
 });
+
+test("a topic has the settings of prod, and one item counts as a list", async (context) => {
+  const producer = producerOf(context, {
+    "streams.yaml": ROOT.replace("[teams/**/*.yaml]", "teams/a.yaml"),
+    "teams/a.yaml": `
+topics:
+  large: { environments: { prod: { settings: { max.message.bytes: 9000 } } } }
+  free: { stacks: dev, environments: { dev: { settings: { max.message.bytes: unset } } } }
+  small: { environments: { dev: { settings: { max.message.bytes: 9000 } } } }
+`,
+  });
+
+  await producer.sendBytes("large", "x".repeat(5000));
+  await producer.sendBytes("free", "x".repeat(50_000));
+  await assert.rejects(producer.sendBytes("small", "x".repeat(5000)));
+});

@@ -6,6 +6,7 @@ from messaging.errors import MessagingError, SchemaError
 from messaging.languages import TITLES
 from messaging.languages.interface import Coder
 from messaging.languages.shape import Kind
+from messaging.streams.devices import zones
 from messaging.streams.devices.reading import time_for
 from messaging.streams.model import PayloadRules, StreamEntry
 from messaging.streams.mqtt import Pattern
@@ -34,11 +35,21 @@ def _format_faults(rules: PayloadRules, coder: Coder) -> Iterator[Fault]:
     if rules.time_unit and not (rules.arrival_time or coder.shape.has_timestamps):
         advice = phrase("Give it Avro's type timestamp-millis, or name it in ", bare_key("mqtt.arrivalTime"))
         yield "timeUnit", phrase("has no effect: the value does not say which field is a time. ", advice)
+    if rules.time_zone and not any(map(zones.takes_zone, coder.shape.inside())):
+        yield (
+            "timeZone",
+            "has no effect: the value has no timestamp of Avro or Protobuf. Add one, or remove the key",
+        )
     if not rules.is_binary:
         return
     if not coder.takes_binary:
         yield "payload", f"is protobuf, but the value is {TITLES[coder.kind]}. Use the devices' .proto file"
-    for key, is_given in (("field", rules.field), ("split", rules.split), ("timeUnit", rules.time_unit)):
+    for key, is_given in (
+        ("field", rules.field),
+        ("split", rules.split),
+        ("timeUnit", rules.time_unit),
+        ("timeZone", rules.time_zone),
+    ):
         if is_given:
             yield key, "does not go with the payload protobuf, which is one whole message. Remove one of them"
 

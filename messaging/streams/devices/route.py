@@ -5,12 +5,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass
 from itertools import islice, product
 from typing import Any, NamedTuple, Self
+from zoneinfo import ZoneInfo
 
 from messaging.avro import time_limit
 from messaging.languages.interface import Coder, TooLargeError, WireError
 from messaging.languages.shape import remove_unknown
 from messaging.streams.dead_letters import MQTT_TOPIC_HEADER, DeadLetterClass, queue_name
-from messaging.streams.devices import reading, rejected, times
+from messaging.streams.devices import reading, rejected, times, zones
 from messaging.streams.devices.rejected import KEPT_BYTES
 from messaging.streams.model import PayloadRules, StreamEntry
 from messaging.streams.mqtt import Pattern
@@ -194,6 +195,8 @@ class _Conversion:
     def _record(self, content: Any) -> OutgoingRecord:
         if self._route.rules.ignores_unknown:
             self._ignored += remove_unknown(content, [self._of_value.shape])
+        if zone := self._route.rules.time_zone:
+            content = zones.with_zone(content, [self._of_value.shape], ZoneInfo(zone))
         content = times.in_field_units(content, self._route.rules, self._of_value)
         if self._levels.keys() <= self._of_value.shape.text_fields:
             return self._written(content, self._levels, is_text=True)

@@ -137,3 +137,24 @@ def test_a_time_as_text_keeps_its_microseconds(schema, sent):
 def test_a_number_for_protobufs_timestamp_is_rejected_with_the_settings_that_convert_it(mqtt):
     with pytest.raises(WireError, match=r"timeUnit: milliseconds with mqtt.arrivalTime: seen_at"):
         stored(routed(TIMESTAMP, **mqtt), seenAt=1451649600512)
+
+
+@pytest.mark.parametrize(
+    ("kind", "sent", "expected"),
+    [
+        ("timestamp-millis", "1971-01-01T01:00:00.25", 365 * 86_400_000 + 250),
+        ("timestamp-millis", "2026-07-01 02:00", 1_782_864_000_000),
+        ("timestamp-millis", "2026-07-01T00:00:00Z", 1_782_864_000_000),
+        ("local-timestamp-millis", "2026-07-01T00:00:00", 1_782_864_000_000),
+    ],
+)
+def test_time_without_a_zone_is_read_in_the_zone_of_the_stream(kind, sent, expected):
+    schema = avro(at={"type": "array", "items": ["null", timestamp(kind)]}, other=["null", MILLIS])
+    stream = routed(schema, time_zone="europe/berlin")
+
+    assert stored(stream, at=[sent], other=None)["at"] == [expected]
+
+
+def test_time_zone_that_is_unknown_or_without_effect_is_refused():
+    assert "Write it as Europe/Berlin" in declared(avro(t=MILLIS), time_zone="Berlin")[1][0]
+    assert "no effect" in declared(avro(t="string"), time_zone="Europe/Berlin")[1][0]
