@@ -14,7 +14,8 @@ from messaging.client.errors import InvalidMessage, SettingsError, Unavailable
 from messaging.errors import MessagingError
 from messaging.streams import dead_letters
 
-CATALOGUE = "schemas/streams.yaml"
+CATALOGUE = "the catalogue in schemas/"
+"""A client cannot know which of its files has an entry."""
 _IF_DELETED = "If it was deleted, `messaging health` says how to get it back"
 _UNLESS_RECOVERING = (
     "If `messaging health` shows a recovery or restore, change nothing, and wait for its end. Otherwise"

@@ -21,7 +21,8 @@ const INVALID_SESSION_TIMEOUT = 26;
 const TOPIC_REFUSED = 29;
 const GROUP_REFUSED = 30;
 
-const CATALOGUE = "schemas/streams.yaml";
+/** A client cannot know which of its files has an entry. */
+const CATALOGUE = "the catalogue in schemas/";
 /** A recovery withholds rights, topics and schemas. Kafka answers as if they had never been declared. */
 export const UNLESS_RECOVERING = "If `messaging health` shows a recovery or restore, change nothing, and wait for its end. Otherwise";
 export const IF_DELETED = "If it was deleted, `messaging health` says how to get it back";

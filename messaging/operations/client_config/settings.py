@@ -113,7 +113,7 @@ def _login(stack: Stack, user: str) -> dict[str, str]:
         return tls
     logins = stack.secret_output("logins")
     if user not in logins:
-        in_catalogue = "schemas/streams.yaml says who may use a stream, in access"
+        in_catalogue = "the catalogue in schemas/ says who may use a stream, in access"
         source = "name them in the platform's argument services" if stack.component else in_catalogue
         known = ", ".join(logins) or f"none: {source}"
         raise CommandError(f"the brokers require a login: choose a user with --user. There are: {known}")

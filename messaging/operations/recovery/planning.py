@@ -141,7 +141,7 @@ def _partitions(stack: Stack) -> tuple[Mapping[str, int], str]:
         topic.name: topic.partitions
         for entry in catalogue_stacks.for_stack(whole, short_name(stack.name), environment).entries
         for topic in model.topics(entry, environment, min_insync_replicas=1, replication_factor=1)
-    }, "schemas/streams.yaml"
+    }, "the catalogue"
 
 
 def _refuse_setting_back(complete: Point, newest: Point) -> None:
