@@ -13,6 +13,7 @@ from messaging.config.security import SCRAM
 from messaging.conventions import tokens
 from messaging.security import team_access
 from messaging.security.own_users import ANCHOR
+from messaging.streams.rights import CLUSTER
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -108,6 +109,12 @@ class Rights(pulumi.ComponentResource):
         return self._own_acls(rules, parent=self._platform)
 
     def _own_acls(self, rules: Sequence[AclRule], *, parent: pulumi.Resource | None) -> list[pulumi.Resource]:
+        if inspectors := sorted({rule.user for rule in rules if rule.kind == CLUSTER}):
+            raise pulumi.RunError(
+                f"{', '.join(inspectors)} cannot have `inspect` on an existing cluster: an ACL on all topics "
+                "can lock out every client that has none. Remove it, and ask the cluster's operator for that "
+                "right"
+            )
         options = pulumi.ResourceOptions(parent=parent, provider=self._kafka)
         principal = self._existing.principal(self._existing.user)
         needed = own_rules(rules)

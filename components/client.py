@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import chain
-from typing import Any, Required, TypedDict, Unpack, overload
+from typing import Any, Literal, Required, TypedDict, Unpack, overload
 
 import pulumi
 
@@ -22,7 +22,17 @@ from messaging.streams import rights
 from messaging.streams.arguments import unknown_arguments
 from messaging.streams.managed_topics import name_advice, underscore_advice
 from messaging.streams.model import ServiceRights
-from messaging.streams.service_rights import GROUP, GROUPS, PREFIX, PREFIXES, RIGHTS
+from messaging.streams.service_rights import (
+    DEPTHS,
+    GROUP,
+    GROUPS,
+    PREFIX,
+    PREFIXES,
+    RIGHTS,
+    TOPIC,
+    TOPICS,
+    topic_advice,
+)
 from messaging.texts.text import shown
 
 
@@ -37,9 +47,12 @@ class ClientArgs(TypedDict, total=False):
     With ``tls+scram`` or ``mtls``, a ``KafkaPlatform`` must name it in ``services`` or in its catalogue.
     """
     produce: Sequence[Stream | str]
-    """The streams that the application writes to. ``"sensor-*"`` stands for all topics with that prefix."""
+    """The streams that the application writes to, or the names of topics that others own.
+
+    ``"sensor-*"`` stands for all topics with that prefix.
+    """
     consume: Sequence[Stream | str]
-    """The streams or prefixes that the application reads. It may write to their dead letter queues, too."""
+    """The streams, topics or prefixes that it reads. It may write to the streams' dead letter queues, too."""
     repair: Sequence[Stream | str]
     """The streams or prefixes whose dead letters the application reads and replays."""
     manage: Sequence[str]
@@ -47,6 +60,11 @@ class ClientArgs(TypedDict, total=False):
 
     Each begins with the service's name and a dash, such as ``"counter-*"``. It may cover no stream, and no
     topics of another service. A ``SharedPlatform`` cannot give this right.
+    """
+    inspect: Literal["metadata", "messages"]
+    """Lets a tool describe all topics, groups and brokers; with ``"messages"`` it may read all topics, too.
+
+    Only a ``KafkaPlatform`` with its own brokers can give this right.
     """
     groups: Sequence[str]
     """Further consumer groups that the application may use, such as ``"legacy-readers"`` or ``"legacy-*"``.
@@ -96,14 +114,18 @@ class Client(pulumi.ComponentResource):
         used = {right: given.get(right) or () for right in RIGHTS}
         groups = given.get("groups") or ()
         manage = given.get("manage") or ()
-        on_topics = used | {"manage": manage}
+        inspect = given.get("inspect") or ""
+        on_topics = used | {"manage": manage, "inspect": inspect}
         faults = unknown_arguments(args, ("platform", "name", *on_topics, "groups"))
         faults += [*_name_faults(service, declarations, on_topics), *_stream_faults(used, declarations)]
         faults += [*_manage_faults(manage, declarations), *_group_faults(groups, on_topics, declarations)]
+        faults += _inspect_faults(inspect, declarations)
         if faults:
             raise refusal("Client", name, faults)
-        prefixes = {right: tuple(item for item in used[right] if isinstance(item, str)) for right in RIGHTS}
-        wanted = ServiceRights(name=service, groups=tuple(groups), manage=tuple(manage), **prefixes)
+        patterns = {right: tuple(item for item in used[right] if isinstance(item, str)) for right in RIGHTS}
+        wanted = ServiceRights(
+            name=service, groups=tuple(groups), manage=tuple(manage), inspect=inspect, **patterns
+        )
         if conflicts := declarations.conflicts_of(wanted):
             raise refusal("Client", name, conflicts)
         declarations.clients[service] = wanted
@@ -117,7 +139,7 @@ class Client(pulumi.ComponentResource):
         needed = [*declarations.ready, *acls]
         named = {stream.entry.name for stream in chain(*streams.values())}
         for topic, resources in declarations.stream_resources.items():
-            if topic in named or rights.is_covered(declarations.streams[topic], chain(*prefixes.values())):
+            if topic in named or rights.is_covered(declarations.streams[topic], chain(*patterns.values())):
                 needed += resources
         if service in applications.credentials:
             needed.append(applications.credentials[service])
@@ -225,6 +247,13 @@ def _manage_faults(prefixes: object, declarations: Declarations) -> Iterator[str
         )
 
 
+def _inspect_faults(depth: object, declarations: Declarations) -> Iterator[str]:
+    if depth and hasattr(declarations, "team"):
+        yield "inspect is not for teams: their login sees only the team's topics"
+    elif depth and depth not in DEPTHS:
+        yield f"inspect is {shown(depth)}. It must be one of {', '.join(DEPTHS)}"
+
+
 def _group_faults(groups: object, used: Mapping[str, Any], declarations: Declarations) -> Iterator[str]:
     if not isinstance(groups, list | tuple) or not all(isinstance(group, str) for group in groups):
         yield 'groups must be a list of plain texts, such as ["legacy-readers"]'
@@ -233,7 +262,9 @@ def _group_faults(groups: object, used: Mapping[str, Any], declarations: Declara
         if not GROUP.fullmatch(group):
             yield f"groups has {shown(group)}. It takes {GROUPS}"
         yield from _team_faults("groups", group, declarations)
-    if groups and not (used["consume"] or used["repair"] or used["manage"]):
+    if groups and not (
+        used["consume"] or used["repair"] or used["manage"] or used["inspect"] == rights.MESSAGES
+    ):
         yield "groups needs consume or repair: this Client reads no stream"
 
 
@@ -245,15 +276,16 @@ def _team_faults(argument: str, name: str, declarations: Declarations) -> Iterat
 
 def _stream_faults(used: Mapping[str, Any], declarations: Declarations) -> Iterator[str]:
     for right, streams in used.items():
+        rule, allowed = (PREFIX, PREFIXES) if right == "repair" else (TOPIC, TOPICS)
         if not isinstance(streams, list | tuple) or not all(
-            isinstance(item, Stream) or (isinstance(item, str) and "*" in item) for item in streams
+            isinstance(item, Stream | str) for item in streams
         ):
-            yield f'{right} must be a list of Streams or prefixes, such as [orders, "sensor-*"], not of names'
+            yield f'{right} must be a list of Streams or plain texts, such as [orders, "sensor-*"]'
             continue
         for stream in streams:
             if isinstance(stream, str):
-                if not PREFIX.fullmatch(stream):
-                    yield f"{right} has {shown(stream)}. It takes {PREFIXES}, such as sensor-*"
+                if not rule.fullmatch(stream):
+                    yield f"{right} has {shown(stream)}. It takes Streams and {allowed}{topic_advice(stream)}"
                 yield from _team_faults(right, stream, declarations)
             elif stream.declarations is not declarations:
                 yield f"{right} has {stream.entry.name}, which is a stream of {stream.declarations.label}"

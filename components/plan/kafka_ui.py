@@ -28,7 +28,6 @@ from messaging.security import own_users
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 from messaging.streams import rights
 from messaging.streams.model import StreamEntry
-from messaging.streams.rights import AclRule
 
 _HEALTH_PATH = "/actuator/health"
 _HEALTH_PORT = 6667
@@ -47,15 +46,6 @@ _KAFKA_UI_CLOSED = {
     "KAFKA_CLUSTERS_0_SCHEMAREGISTRYAUTH_PASSWORD": f"${{{service_logins.PASSWORD_NAME}}}",
 }
 """Kafka UI's server then answers only to the proxy's certificate, and logs in to the registry."""
-_RULES = (
-    AclRule(own_users.UI, rights.TOPIC, "*", "Read"),
-    AclRule(own_users.UI, rights.TOPIC, "*", "DescribeConfigs"),
-    AclRule(own_users.UI, rights.GROUP, "*", "Describe"),
-    AclRule(own_users.UI, rights.CLUSTER, "kafka-cluster", "DescribeConfigs"),
-    AclRule(
-        own_users.UI, rights.CLUSTER, "kafka-cluster", "Describe"
-    ),  # disk sizes and the active controller
-)
 
 
 def service(
@@ -78,7 +68,7 @@ def service(
         containers=containers,
         pages=(Page(port=ports.UI, container=page.name, host=page.host, output="uiUrl", is_for_tools=False),),
         metrics={"offsets": (f"{page.name}:{ports.UI}",)} if settings.ui_product == CONSOLE else {},
-        rules=_RULES,
+        rules=tuple(rights.of_inspector(own_users.UI, rights.MESSAGES)),
     )
 
 

@@ -30,7 +30,7 @@ from messaging.streams.catalogue_names import entries_with_paths, name_faults
 from messaging.streams.catalogue_versions import VersionReader
 from messaging.streams.devices.faults import payload_faults
 from messaging.streams.model import Catalogue, PayloadRules, ServiceRights, StreamEntry, entry_files
-from messaging.streams.service_rights import service_faults
+from messaging.streams.service_rights import service_faults, topic_advice
 from messaging.texts import slips
 from messaging.texts.phrases import phrase
 
@@ -89,8 +89,10 @@ class CatalogueReader(EntryReader, VersionReader):
         entries = values["streams"]
         plain = values["topics"]
         self._refuse_unquoted(values)
-        if not entries and not plain and not self.faults:
-            self._fault(("streams",), "must name at least one stream, or `topics` a topic")
+        if not (entries or plain or values["services"] or self.faults):
+            self._fault(
+                ("streams",), "must name at least one stream, `topics` a topic, or `services` a service"
+            )
         if not self._read_types(values["types"]):
             # everything that uses a broken type would be reported, too
             self._name_missing_types(values)
@@ -243,13 +245,15 @@ def _advice(fault: Fault, document: Any) -> str:
         case (*_, "settings", _) if fault.problem.startswith("is empty"):
             return f". To leave the setting out, write {UNSET}"
         case ("services", name) if fault.problem.startswith(INVALID_NAME):
-            return managed_topics.name_advice(manages=bool(_manage(document, name)))
+            return managed_topics.name_advice(manages=bool(_right(document, name, "manage")))
         case ("services", name, "manage", *_):
-            return managed_topics.underscore_advice(_manage(document, name))
+            return managed_topics.underscore_advice(_right(document, name, "manage"))
+        case ("services", name, "produce" | "consume" as right):
+            return topic_advice(_right(document, name, right))
     return ""
 
 
-def _manage(document: Any, service: object) -> object:
-    """A service's `manage` as it is written."""
+def _right(document: Any, service: object, right: str) -> object:
+    """One of a service's rights as it is written."""
     entry = document["services"].get(service)
-    return entry.get("manage") if isinstance(entry, dict) else None
+    return entry.get(right) if isinstance(entry, dict) else None

@@ -32,7 +32,7 @@ from messaging.languages import FILE, KEY_FILE
 from messaging.languages.compatibility import LEVELS
 from messaging.streams import age_limit, catalogue_patterns
 from messaging.streams.schema_paths import HERE
-from messaging.streams.service_rights import GROUP, GROUPS, PREFIX, PREFIXES
+from messaging.streams.service_rights import DEPTHS, GROUP, GROUPS, PREFIX, PREFIXES, TOPIC, TOPICS
 from messaging.texts import slips
 
 ENVIRONMENTS = ("dev", "prod")
@@ -158,6 +158,7 @@ INHERITABLE = ("cleanup.policy", "compression.type", "min.insync.replicas", "ret
 _LEVEL = choice(*LEVELS)
 _SERVICES = texts("services' names", SERVICE_RULE.pattern, example="sensor-gateway")
 _PREFIXES = texts(PREFIXES, PREFIX.pattern, example="sensor-*")
+_TOPICS = texts(TOPICS, TOPIC.pattern, example="sensor-*")
 OWNER_RULE = r"[a-z][a-z0-9-]*"
 OWNER_HINT = "a team's name of a-z, 0-9 and -, beginning with a letter"
 _OWNER = Key("owner", text(OWNER_HINT, OWNER_RULE, example="telemetry"), "the team to ask", None)
@@ -324,22 +325,26 @@ CATALOGUE = (
     Key("services",
         mapping_of(
             section(
-                Key("produce", _PREFIXES,
-                    "it writes to all topics with these prefixes, dead letter queues included", ""),
-                Key("consume", _PREFIXES,
-                    "it reads all topics with these prefixes, dead letter queues included, and writes the "
-                    "dead letters of the stack's streams among them", ""),
+                Key("produce", _TOPICS,
+                    "it writes to these topics, whoever owns them. A prefix covers dead letter queues, too",
+                    ""),
+                Key("consume", _TOPICS,
+                    "it reads these topics, whoever owns them, and writes the dead letters of the stack's "
+                    "streams among them. A prefix covers dead letter queues, too", ""),
                 Key("repair", _PREFIXES,
                     "it reads and replays the dead letters of the stack's streams with these prefixes", ""),
                 Key("manage", _PREFIXES,
                     "it creates, writes, reads and deletes topics with these prefixes, as Kafka Streams and "
                     "Connect do. Each begins with its name and a dash, and covers no declared topic", ""),
+                Key("inspect", choice(*DEPTHS),
+                    "it describes all topics, groups and brokers, and with `messages` reads all topics, as "
+                    "tools such as AKHQ do. It can change nothing", ""),
                 Key("groups", texts(GROUPS, GROUP.pattern, example="legacy-readers"),
                     "consumer groups that it may use beside those that are named after it", ""),
             ),
             SERVICE_RULE.pattern, "name of a service, such as sensor-gateway",
         ),
-        "rights on prefixes and on further consumer groups, if the platform requires a login. They add to "
+        "rights on any topics and on further consumer groups, if the platform requires a login. They add to "
         "the `access` of single streams", ""),
     DELETED,
 )

@@ -7,6 +7,7 @@ from pathlib import Path
 from messaging.streams import catalogue_files, catalogue_patterns, catalogue_stacks, misplaced_keys
 from messaging.streams.catalogue_files import FILE, SECTIONS
 from messaging.streams.model import Catalogue
+from messaging.streams.service_rights import near_misses
 from messaging.texts.documents import read_yaml_with_lines
 from messaging.texts.phrases import first_few
 from messaging.texts.text import read_text
@@ -17,6 +18,7 @@ def find(catalogue: Catalogue, folder: Path, project: Path) -> list[str]:
     return [
         *about_files(folder, catalogue.include),
         *catalogue_stacks.unknown_stacks(catalogue, stacks_of(project)),
+        *near_misses(catalogue),
     ]
 
 

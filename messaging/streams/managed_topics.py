@@ -7,6 +7,7 @@ a service's name.
 from collections.abc import Collection, Iterable, Iterator
 
 from messaging.streams.model import ServiceRights, StreamEntry
+from messaging.streams.rights import covers
 from messaging.texts.text import short_list
 
 _NEW_ID = (
@@ -67,7 +68,7 @@ def _suggestion(own: str, topics: Collection[str], others: Collection[ServiceRig
 
 
 def _declared(prefix: str, topics: Iterable[str]) -> Iterator[str]:
-    if covered := [topic for topic in topics if topic.startswith(prefix.removesuffix("*"))]:
+    if covered := [topic for topic in topics if covers(prefix, topic)]:
         yield f"declared topics ({short_list(covered)})"
 
 
@@ -76,5 +77,5 @@ def _of_others(prefix: str, own: str, others: Iterable[ServiceRights]) -> Iterat
         # The longer name wins: billing-eu-* belongs to billing-eu, not to billing.
         named = [f"{other.name}-*"] if other.name.startswith(own) else []
         for pattern in (*named, *other.produce):
-            if prefix.startswith(pattern.removesuffix("*")) or pattern.startswith(prefix.removesuffix("*")):
+            if covers(pattern, prefix) or covers(prefix, pattern):
                 yield f"topics of the service {other.name} ({pattern})"

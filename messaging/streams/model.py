@@ -130,11 +130,13 @@ class ServiceRights:
     """Consumer groups beside those that are named after it: names or prefixes."""
     manage: tuple[str, ...] = ()
     """Prefixes of the topics that it creates, uses and deletes itself."""
+    inspect: str = ""
+    """What it may look at in all topics and groups: `metadata`, `messages` or nothing."""
 
     @property
     def is_empty(self) -> bool:
         """Whether it gives no right."""
-        return not (self.produce or self.consume or self.repair or self.groups or self.manage)
+        return not (self.produce or self.consume or self.repair or self.groups or self.manage or self.inspect)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

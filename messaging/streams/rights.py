@@ -22,9 +22,12 @@ LITERAL = "Literal"
 PREFIXED = "Prefixed"
 _MANAGE = ("Create", "Delete", "DescribeConfigs", "Read", "Write")
 """Kafka Streams needs Delete to trim its repartition topics. Connect checks that its topics are compacted."""
+METADATA = "metadata"
+MESSAGES = "messages"
+"""The values of a service's `inspect`."""
 _NO_SERVICES = replace(
     CATALOGUE_FILE,
-    for_files="schemas/streams.yaml names nobody, in `access`",
+    for_files="the catalogue names nobody, in `access`",
     for_platform="`services` names nobody",
 )
 
@@ -128,15 +131,34 @@ def shared_transactional_ids(granted: Iterable[AclRule]) -> set[tuple[AclRule, s
     }
 
 
-def is_covered(stream: StreamEntry, prefixes: Iterable[str]) -> bool:
-    """Whether a stream's name begins with one of the prefixes."""
-    return stream.name.startswith(tuple(prefix.removesuffix("*") for prefix in prefixes))
+def covers(pattern: str, topic: str) -> bool:
+    """Whether a name, or a prefix that ends with ``*``, stands for a topic."""
+    return topic.startswith(pattern[:-1]) if pattern.endswith("*") else topic == pattern
+
+
+def is_covered(stream: StreamEntry, patterns: Iterable[str]) -> bool:
+    """Whether one of the names or prefixes stands for a stream."""
+    return any(covers(pattern, stream.name) for pattern in patterns)
+
+
+def is_reader(service: ServiceRights) -> bool:
+    """Whether a service's own entry lets it read messages, so that it needs consumer groups."""
+    return bool(service.consume or service.repair or service.manage) or service.inspect == MESSAGES
+
+
+def of_inspector(user: str, depth: str) -> Iterator[AclRule]:
+    """The rights to look at all topics, groups and brokers. None of them changes anything."""
+    yield AclRule(user, TOPIC, "*", "Read" if depth == MESSAGES else "Describe")
+    yield AclRule(user, TOPIC, "*", "DescribeConfigs")
+    yield AclRule(user, GROUP, "*", "Describe")
+    yield AclRule(user, CLUSTER, "kafka-cluster", "DescribeConfigs")
+    yield AclRule(user, CLUSTER, "kafka-cluster", "Describe")  # disk sizes, ACLs and the active controller
 
 
 def _of_service(
     service: ServiceRights, streams: Iterable[StreamEntry], wide: Collection[str]
 ) -> Iterator[AclRule]:
-    """The rights on a service's prefixes and groups."""
+    """The rights that a service's own entry gives."""
     name = service.name
     for kind, operation, resources in (
         (TOPIC, "Write", service.produce),
@@ -151,7 +173,9 @@ def _of_service(
         yield from _of_producer(name, wide)
     if service.manage:
         yield from _on_own_names(name, TRANSACTION, "Write")
-    if service.consume or service.repair or service.manage:
+    if service.inspect:
+        yield from of_inspector(name, service.inspect)
+    if is_reader(service):
         yield from _on_own_names(name, GROUP, "Read")
     # Kafka has no pattern for the end of a name, and a prefix would include the streams themselves.
     for stream in streams:

@@ -12,7 +12,9 @@ from tests.support.course import build_node_client
 
 SERVICES = {
     "archive": {"consume": ["sensor-*"], "groups": ["Legacy.Readers", "old-*"]},
-    "importer": {"produce": ["sensor-*"]},
+    "importer": {"produce": ["sensor-*", "FROM_FLINK"]},
+    "akhq": {"inspect": "messages"},
+    "lag": {"inspect": "metadata", "consume": ["FROM_FLINK"]},
 }
 READING = json.dumps({"sensor_id": "s1", "timestamp": 1, "value": 21.5, "unit": "celsius"})
 CONSUMERS = {
@@ -115,8 +117,34 @@ def test_a_prefix_covers_a_later_topic_but_no_other_topic_or_operation(secured, 
     assert "metrics" not in seen
 
 
+def test_a_right_on_a_foreign_topic_covers_only_that_name(secured, run_as):
+    secured.shell("messaging topic create FROM_FLINK FROM_FLINK_2")
+
+    run_as("importer", "messaging topic produce FROM_FLINK", text="hello\n")
+
+    assert "hello" in run_as("lag", "messaging topic consume FROM_FLINK --tail 1").out
+    assert run_as("importer", "messaging topic produce FROM_FLINK_2", text="no\n", check=False).code
+
+
+@pytest.mark.parametrize(("user", "may_read"), [("akhq", True), ("lag", False)])
+def test_an_inspector_sees_everything_and_changes_nothing(secured, run_as, user, may_read):
+    reset = "messaging group reset-offsets inspected -t sensor-data --execute --yes --to"
+    secured.shell(f"{reset} start")
+
+    for line in ("topic describe metrics", "group describe inspected", "acl list"):
+        run_as(user, f"messaging {line}")
+    read = run_as(user, "messaging topic consume sensor-data --tail 1", check=False)
+
+    assert ("celsius" in read.out) == may_read
+    assert run_as(user, "messaging topic produce sensor-data", text=f"{READING}\n", check=False).code
+    assert run_as(user, "messaging topic delete metrics --yes", check=False).code
+    assert run_as(user, f"{reset} end", check=False).code
+
+
 def test_listing_by_topic_includes_prefixes_and_wildcards(secured, granted):
     assert listed(secured, "--topic sensor-data") == {
+        ("akhq", "*", "DescribeConfigs", "Read", "declared"),
+        ("lag", "*", "Describe", "DescribeConfigs", "declared"),
         ("alerting", "sensor-data", "Read", "declared"),
         ("archive", "sensor-*", "Read", "declared"),
         ("importer", "sensor-*", "Write", "declared"),
@@ -234,7 +262,7 @@ def test_listing_on_an_existing_cluster_tells_the_stacks_acls_from_the_others(gu
 
     project.up("--skip-preview")
 
-    assert listed(project, "--topic guest-b") == {
+    assert {row for row in listed(project, "--topic guest-b") if row[0] not in SERVICES} == {
         ("reader", "guest-*", "Read", "declared"),
         ("support", "guest-*", "All", "declared"),
         ("kafka-ui", "*", "DescribeConfigs", "Read", "undeclared"),
@@ -249,4 +277,5 @@ def test_removing_a_prefix_from_the_catalogue_keeps_the_programs_own_acl_for_a_c
 
     project.up("--skip-preview")
 
-    assert {row[0] for row in listed(secured, "--topic guest-b")} == {"visitor", "support", "kafka-ui"}
+    users = {row[0] for row in listed(secured, "--topic guest-b")}
+    assert users - SERVICES.keys() == {"visitor", "support", "kafka-ui"}

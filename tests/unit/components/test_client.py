@@ -155,7 +155,9 @@ def test_in_an_existing_cluster_the_application_never_gets_the_platforms_login(e
     [
         ({"name": "stranger"}, "Add it to services of KafkaPlatform 'shop', which has: app"),
         ({"name": "app"}, "is app already"),
-        ({"consume": ["orders"]}, "consume must be a list of Streams"),
+        ({"consume": [7]}, "consume must be a list of Streams"),
+        ({"consume": ["*"]}, "inspect"),
+        ({"inspect": True}, "one of metadata, messages"),
         ({"consumes": []}, "Did you mean consume?"),
     ],
 )

@@ -59,3 +59,26 @@ def test_client_with_invalid_prefixes_and_groups_is_refused_with_all_faults(engi
 
     with pytest.raises(pulumi.RunError, match=r"(?s)produce has .*groups has .*reads no stream"):
         engine.run(program)
+
+
+def test_a_client_gets_rights_on_a_foreign_topic_and_to_inspect(engine):
+    def program():
+        kafka = KafkaPlatform("shop", environment="dev", services=["app", "akhq"], **OWN)
+        Client("app", platform=kafka, produce=["from-flink"])
+        Client("akhq", platform=kafka, inspect="metadata")
+
+    engine.run(program)
+
+    names = engine.mocks.inputs("Acl")
+    assert {"shop-app-write-topic-from-flink", "shop-akhq-describe-group-*"} <= {*names}
+    assert not [name for name in names if name.startswith("shop-akhq-read")]
+
+
+def test_inspect_is_refused_on_an_existing_cluster_before_any_acl_on_all_topics(engine):
+    def program():
+        Client("akhq", platform=KafkaPlatform("shop", environment="dev", **EXISTING), inspect="messages")
+
+    with pytest.raises(pulumi.RunError, match="akhq cannot have `inspect`"):
+        engine.run(program)
+
+    assert not engine.mocks.inputs("Acl")
