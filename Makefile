@@ -12,7 +12,7 @@ PYTHON := $(firstword $(shell for python in python3.14 python3 python3.15; do \
 endif
 VENV := .venv
 BIN := $(VENV)/bin
-CODE := __main__.py components host messaging plugins policies
+CODE := __main__.py components messaging policies
 PYTEST := $(BIN)/pytest
 # Where a Docker engine that these targets start keeps its data; empty for Docker's default.
 DOCKER_DATA_ROOT ?=
@@ -44,7 +44,7 @@ OF_TARGET = $(RUNNER) proofs --target $@
 LISTED_TESTS = $(if $(ONLY),$(PYTEST) $$($(OF_TARGET) --files) -k '$(ONLY)',$(OF_TARGET) $(CHOICE))
 
 # Selects or creates the stack, and runs the Pulumi command that follows on it.
-ON_STACK = $(BIN)/python -m plugins.cli.stack $(STACK)
+ON_STACK = $(BIN)/python -m messaging.wrapper.stack $(STACK)
 
 .DEFAULT_GOAL := help
 .PHONY: help up destroy preview test test-all proofs soak test-slow test-production test-hosts test-long parity public check format docs site images ready tools host lock release reclaim clean
@@ -92,7 +92,7 @@ public: ## what a user with internet access gets: public images, official plugin
 check: $(VENV)/.installed ## format, lint, layers and types: what a change must pass before its tests
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
-	@PYTHONPATH=policies $(BIN)/lint-imports --no-cache
+	@$(BIN)/lint-imports --no-cache
 	@$(BIN)/mypy
 
 docs: $(VENV)/.installed ## write all generated pages: commands, configuration keys with their Python types, streams
@@ -103,7 +103,7 @@ docs: $(VENV)/.installed ## write all generated pages: commands, configuration k
 # Its tools have an environment of their own: they read the sources, and import none.
 SITE := build/site-tools
 $(SITE)/.installed: docs/site/requirements.lock
-	@$(PYTHON) -c 'import host' # refuses an old Python
+	@$(PYTHON) -c 'import messaging.machine' # refuses an old Python
 	@$(PYTHON) -m venv --clear $(SITE)
 	@$(SITE)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $< && touch $@
 
@@ -139,16 +139,16 @@ ready: tools ## all that `pulumi up` needs: images, the Pulumi CLI, the stack (S
 # Where both are built, the images go first: they are one long chain on one processor. The CLI's build can use any number
 # of processors, and takes what is left.
 tools: host
-	@nice $(PYTHON) -m plugins.cli begin & cli=$$!; trap 'kill $$cli 2>/dev/null || true' EXIT; \
-		$(MAKE) bytecode images && $(BIN)/python -m plugins.cli
+	@nice $(PYTHON) -m messaging.plugins.cli begin & cli=$$!; trap 'kill $$cli 2>/dev/null || true' EXIT; \
+		$(MAKE) bytecode images && $(BIN)/python -m messaging.plugins.cli
 
 host:
-	@$(PYTHON) -m host packages
-	@$(PYTHON) -m host docker start $(if $(DOCKER_DATA_ROOT),--data-root $(DOCKER_DATA_ROOT)) >/dev/null
+	@$(PYTHON) -m messaging.machine packages
+	@$(PYTHON) -m messaging.machine docker start $(if $(DOCKER_DATA_ROOT),--data-root $(DOCKER_DATA_ROOT)) >/dev/null
 
 .PHONY: test-host test-node node-client lint-node
 test-host:
-	@$(PYTHON) -m host packages tests || echo "going on without them: the tests that need them cannot run" >&2
+	@$(PYTHON) -m messaging.machine packages tests || echo "going on without them: the tests that need them cannot run" >&2
 	@if command -v node >/dev/null && command -v npm >/dev/null; then $(MAKE) node-client; fi
 
 test-node: $(VENV)/.installed test-host
@@ -197,11 +197,11 @@ endif
 
 # The lock files name every package with its hashes.
 $(VENV)/.installed: requirements.lock requirements-dev.lock pyproject.toml
-	@$(PYTHON) -m host packages
+	@$(PYTHON) -m messaging.machine packages
 	@$(if $(ANEW),echo "$(ANEW): making $(VENV) anew" && rm -f $@)
 	@$(if $(ANEW),,$(BIN)/python -m pip --version >/dev/null 2>&1 ||) $(PYTHON) -m venv --clear $(VENV)
 	@echo "installing the locked Python packages into $(VENV)"
-	@$(BIN)/python -m host.locked requirements-dev.lock
+	@$(BIN)/python -m messaging.machine.locked requirements-dev.lock
 	@# On all processors. Large packages that few commands load are left to these commands.
 	@$(BIN)/python -m compileall -qq -j 0 -x '/(aiohttp|debugpy|fastapi|hypothesis|mypyc?|pip|psycopg|pydantic|pygments|_pytest|setuptools)/' $(VENV)/lib || true
 	@cd ./$(VENV) >/dev/null && echo "$$(pwd -P)/bin/python" > .installed

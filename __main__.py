@@ -2,6 +2,6 @@
 
 from pathlib import Path
 
-from components.program import deploy
+from messaging.components.program import deploy
 
 deploy(Path(__file__).resolve().parent)

@@ -4,7 +4,6 @@ Other files in a checkout may belong to an operator, and are not packed.
 """
 
 import ast
-import re
 import shutil
 import sys
 from collections.abc import Iterable, Iterator
@@ -20,9 +19,8 @@ from messaging import imports
 from messaging.conventions import service_table
 
 PACKAGE = Path("messaging")
-FOLDERS = {name: Path(name) for name in ("components", "host", "images", "messaging", "plugins")}
-FOLDERS["guardrails"] = Path("policies/guardrails")
-"""Where a checkout has the packages, which states name: installed, all of them are inside `messaging`."""
+if not (PACKAGE / "components").is_dir():
+    sys.exit("messaging/components is not a link: install from git or from a wheel, not from a zip archive")
 COMMANDS = next(
     ast.literal_eval(node.value)
     for node in ast.walk(ast.parse((PACKAGE / "cli/main.py").read_text(encoding="utf-8")))
@@ -43,40 +41,41 @@ ENTRIES = (
         )
     ),
     *(
-        "components.mocks",
-        "components.program",
-        "components.standalone",
-        "guardrails.levels",
-        "guardrails.pack",
-        "host.locked",
-        "images",
+        "messaging.components.mocks",
+        "messaging.components.program",
+        "messaging.components.standalone",
+        "messaging.guardrails.levels",
+        "messaging.guardrails.pack",
+        "messaging.machine.locked",
+        "messaging.images",
     ),
     *("messaging.client", "messaging.config.reference", "messaging.engine_ping"),
     "messaging.client.testing",
     *(module for entry in service_table.SERVICES for module in (entry.program, entry.health) if module),
     "messaging.services.store_check",
     *("messaging.operations.drift", "messaging.report.presumed", "messaging.report.redact"),
-    *("plugins.cli", "plugins.cli.command", "plugins.cli.stack", "plugins.docker", "plugins.kafka"),
+    *(
+        "messaging.plugins.cli",
+        "messaging.wrapper.command",
+        "messaging.wrapper.stack",
+        "messaging.plugins.docker",
+        "messaging.plugins.kafka",
+    ),
 )
 """Modules that are started or loaded by their names."""
 SOURCES = ("MANIFEST.in", "README.md", "pyproject.toml", "setup.py")
 """What a source distribution needs besides."""
-IMPORT = re.compile(
-    r"(?m)(^\s*(?:from|import) |python3? -m )(?=(?:components|guardrails|host|images|plugins)\b)"
-)
 
 
 def packed() -> Iterator[Path]:
     """All files of the package, as a checkout has them."""
-    yield from imports.needed(ENTRIES, FOLDERS)
+    yield from imports.needed(ENTRIES, {"messaging": PACKAGE})
     for line in Path("MANIFEST.in").read_text(encoding="utf-8").splitlines():
         yield from map(Path, line.split()[1:] if line.startswith("include ") else ())
 
 
 def installed(file: Path) -> Path:
     """Where the package has a file of the checkout."""
-    if file.is_relative_to(FOLDERS["guardrails"]):
-        return PACKAGE / file.relative_to("policies")
     if file.is_relative_to("policies"):  # for `messaging new`
         return PACKAGE / "project" / file
     return file if file.is_relative_to(PACKAGE) else PACKAGE / file
@@ -93,8 +92,6 @@ class Package(build_py):
             target = Path(self.build_lib, installed(file))
             target.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, target)
-            if file.suffix == ".py":
-                target.write_text(IMPORT.sub(r"\1messaging.", file.read_text("utf-8")), "utf-8")
 
 
 class Sources(sdist):

@@ -22,7 +22,7 @@ import paho.mqtt
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from components.plan import service_settings
+from messaging.components.plan import service_settings
 from tests.runner import needs
 from tests.support import devices, harness, rabbitmq
 from tests.support.fleet import Fleet

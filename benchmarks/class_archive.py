@@ -15,7 +15,7 @@ from rich.console import Console
 
 from benchmarks.figures import Figures
 from benchmarks.roll_comparison import is_in_sync
-from components.plan.blueprint import GRACE_SECONDS
+from messaging.components.plan.blueprint import GRACE_SECONDS
 from tests.support import cluster as production
 from tests.support import harness
 

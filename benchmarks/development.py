@@ -20,9 +20,10 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from rich.console import Console
 
 from benchmarks.figures import Figures
-from host import packages
+from messaging.machine import packages
 from messaging.registry.client import RegistryClient, SchemaReference
-from messaging.streams import catalogue, model
+from messaging.streams import model
+from messaging.streams.catalogue import loading
 from tests.support import harness
 
 if TYPE_CHECKING:
@@ -94,7 +95,7 @@ def _compose_round(figures: Figures, peer: Peer) -> None:
 def _topics() -> list[model.TopicSpec]:
     return [
         topic
-        for stream in catalogue.load(SCHEMAS).streams
+        for stream in loading.load(SCHEMAS).streams
         for topic in model.topics(stream, "dev", min_insync_replicas=1, replication_factor=1)
     ]
 
@@ -121,7 +122,7 @@ def _topics_and_subjects(peer: Peer) -> None:
     _topics_by_script(peer)
     with closing(RegistryClient(f"http://localhost:{8081 + peer.offset}")) as registry:
         versions: dict[str, int] = {}
-        for subject in catalogue.load(SCHEMAS).subjects:
+        for subject in loading.load(SCHEMAS).subjects:
             references = [
                 SchemaReference(name=name, subject=name, version=versions[name])
                 for name in subject.references

@@ -27,7 +27,10 @@ def main() -> int:
         folder = Path(name)
         for source in ("images", "messaging"):
             shutil.copytree(
-                harness.ROOT / source, folder / source, ignore=shutil.ignore_patterns("__pycache__")
+                harness.ROOT / source,
+                folder / source,
+                ignore=shutil.ignore_patterns("__pycache__"),
+                symlinks=True,
             )
         shutil.copy(harness.ROOT / "requirements.lock", folder)
         with machines.without_networks(folder / "docker") as address:

@@ -48,12 +48,12 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from components.client import Client as Client
-    from components.client import ClientArgs as ClientArgs
-    from components.kafka_platform import KafkaPlatform as KafkaPlatform
-    from components.shared_platform import SharedPlatform as SharedPlatform
-    from components.stream import Stream as Stream
-    from components.stream import StreamArgs as StreamArgs
+    from messaging.components.client import Client as Client
+    from messaging.components.client import ClientArgs as ClientArgs
+    from messaging.components.kafka_platform import KafkaPlatform as KafkaPlatform
+    from messaging.components.shared_platform import SharedPlatform as SharedPlatform
+    from messaging.components.stream import Stream as Stream
+    from messaging.components.stream import StreamArgs as StreamArgs
     from messaging.config.argument_types import KafkaPlatformArgs as KafkaPlatformArgs
 
 _MODULES = {
@@ -81,4 +81,4 @@ if not TYPE_CHECKING:  # a type checker would accept every name
     def __getattr__(name: str) -> object:
         if name not in _MODULES:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(f"{__name__}.{_MODULES[name]}"), name)
+        return getattr(import_module(f"messaging.components.{_MODULES[name]}"), name)

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_kafka as kafka
 
-from components.dynamic.provider import STAND_IN_TEXT
-from components.runtime import deployed
+from messaging.components.dynamic.provider import STAND_IN_TEXT
+from messaging.components.runtime import deployed
 from messaging.config.security import SCRAM
 from messaging.conventions import tokens
 from messaging.security import team_access
@@ -18,9 +18,9 @@ from messaging.streams.rights import CLUSTER
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from components.certificates import Certificates
-    from components.existing_cluster import ExistingCluster
-    from components.kafka_cluster import KafkaCluster
+    from messaging.components.certificates import Certificates
+    from messaging.components.existing_cluster import ExistingCluster
+    from messaging.components.kafka_cluster import KafkaCluster
     from messaging.config.existing_cluster import ExistingClusterSettings
     from messaging.streams.rights import AclRule
 

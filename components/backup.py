@@ -7,19 +7,19 @@ from contextlib import suppress
 
 import pulumi
 
-from components.container import ServiceArgs
-from components.dynamic.backup_store import BackupStore
-from components.dynamic.container_files import MAY_WAIT
-from components.dynamic.provider import PREVIEWING
-from components.dynamic.saved_secrets import SavedSecrets
-from components.plan import service_settings
-from components.plan.backup import store_settings
-from components.runtime import deployed, program_end, secrets_copy
-from components.runtime.options import component_options
+from messaging.components.container import ServiceArgs
+from messaging.components.dynamic.backup_store import BackupStore
+from messaging.components.dynamic.container_files import MAY_WAIT
+from messaging.components.dynamic.provider import PREVIEWING
+from messaging.components.dynamic.saved_secrets import SavedSecrets
+from messaging.components.plan import service_settings
+from messaging.components.plan.backup import store_settings
+from messaging.components.runtime import deployed, program_end, secrets_copy
+from messaging.components.runtime.options import component_options
 from messaging.config.backup_settings import StoreAccess
 from messaging.conventions import tokens
 from messaging.errors import CommandError
-from messaging.services.backup_settings import SECRETS_FILE
+from messaging.services.backup.settings import SECRETS_FILE
 from messaging.stack.project import read_mapping
 from messaging.stack.state_file import find_project
 from messaging.workspace.stack_files import file_name

@@ -2,13 +2,13 @@
 
 import pulumi
 
-from components.container import ServiceArgs
-from components.dynamic.canary import CanaryTopic, ExistingCanaryTopic
-from components.dynamic.existing import login_inputs
-from components.existing_cluster import ExistingCluster
-from components.kafka_cluster import KafkaCluster
-from components.plan.topology import Topology
-from components.runtime.options import component_options
+from messaging.components.container import ServiceArgs
+from messaging.components.dynamic.canary import CanaryTopic, ExistingCanaryTopic
+from messaging.components.dynamic.existing import login_inputs
+from messaging.components.existing_cluster import ExistingCluster
+from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.plan.topology import Topology
+from messaging.components.runtime.options import component_options
 from messaging.conventions import tokens
 
 

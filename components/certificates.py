@@ -5,18 +5,18 @@ from typing import Any
 
 import pulumi
 
-from components.container import volume
-from components.docker_hosts import DockerHosts
-from components.dynamic.certificates import DUE_DAYS, Authority, Certificate
-from components.dynamic.password import Password
-from components.dynamic.provider import has_stand_in
-from components.dynamic.secret_files import SecretFiles
-from components.plan import service_logins
-from components.plan.blueprint import Blueprint
-from components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
-from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
-from components.plan.platform import PlatformPlan
-from components.runtime import deployed
+from messaging.components.container import volume
+from messaging.components.docker_hosts import DockerHosts
+from messaging.components.dynamic.certificates import DUE_DAYS, Authority, Certificate
+from messaging.components.dynamic.password import Password
+from messaging.components.dynamic.provider import has_stand_in
+from messaging.components.dynamic.secret_files import SecretFiles
+from messaging.components.plan import service_logins
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.haproxy_config import OPERATORS_FILE, USERS_FILE
+from messaging.components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, OPERATOR, SECURE
+from messaging.components.plan.platform import PlatformPlan
+from messaging.components.runtime import deployed
 from messaging.config.security import MTLS, SCRAM
 from messaging.conventions import ports, tokens
 from messaging.conventions.naming import (

@@ -8,21 +8,19 @@ from typing import Any, Literal, Required, TypedDict, Unpack, overload
 
 import pulumi
 
-from components.access import acl
-from components.declarations import Declarations, PlatformComponent, after, declarations_of, refusal
-from components.plan import client
-from components.runtime import calls, program_end, unknown
-from components.runtime.options import component_options
-from components.stream import Stream
+from messaging.components.access import acl
+from messaging.components.declarations import Declarations, PlatformComponent, after, declarations_of, refusal
+from messaging.components.plan import client
+from messaging.components.runtime import calls, program_end, unknown
+from messaging.components.runtime.options import component_options
+from messaging.components.stream import Stream
 from messaging.conventions import tokens
 from messaging.conventions.naming import SERVICE_RULE
 from messaging.security import teams
 from messaging.security.client_files import with_files
 from messaging.streams import rights
 from messaging.streams.arguments import unknown_arguments
-from messaging.streams.managed_topics import name_advice, underscore_advice
-from messaging.streams.model import ServiceRights
-from messaging.streams.service_rights import (
+from messaging.streams.catalogue.service_rights import (
     DEPTHS,
     GROUP,
     GROUPS,
@@ -33,6 +31,8 @@ from messaging.streams.service_rights import (
     TOPICS,
     topic_advice,
 )
+from messaging.streams.managed_topics import name_advice, underscore_advice
+from messaging.streams.model import ServiceRights
 from messaging.texts.text import shown
 
 

@@ -1,7 +1,7 @@
 """Declares containers and volumes, in the same way for every component.
 
-:mod:`components.plan.blueprint` decides all of a container's arguments. An argument added here would be
-missing from the fingerprint, so no gate would notice that it replaces the container.
+:mod:`messaging.components.plan.blueprint` decides all of a container's arguments. An argument added here
+would be missing from the fingerprint, so no gate would notice that it replaces the container.
 """
 
 from collections.abc import Mapping, Sequence
@@ -10,18 +10,18 @@ from dataclasses import dataclass, field
 import pulumi
 import pulumi_docker as docker
 
-from components.container_updates import ignored_changes, limit_hooks
-from components.dynamic.container_files import ContainerFiles
-from components.dynamic.data_folder import DataFolder
-from components.dynamic.inputs import FolderInputs
-from components.plan import manual
-from components.plan.blueprint import Blueprint, arguments, label_list
-from components.plan.service import ServicePlan
-from components.runtime.options import component_options
+from messaging.components.container_updates import ignored_changes, limit_hooks
+from messaging.components.dynamic.container_files import ContainerFiles
+from messaging.components.dynamic.data_folder import DataFolder
+from messaging.components.dynamic.inputs import FolderInputs
+from messaging.components.plan import manual
+from messaging.components.plan.blueprint import Blueprint, arguments, label_list
+from messaging.components.plan.service import ServicePlan
+from messaging.components.runtime.options import component_options
 from messaging.config.settings import Settings
 from messaging.conventions import service_table, tokens
 from messaging.conventions.naming import DATA, Owner
-from messaging.engine.data_folders import IMAGE_LABEL, repository, volume_options
+from messaging.docker.data_folders import IMAGE_LABEL, repository, volume_options
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,11 +8,11 @@ from typing import Any
 import pulumi
 import pulumi_docker as docker
 
-from components.plan.blueprint import IN_PLACE, Blueprint, built_from
-from components.runtime import deployed, sdk
+from messaging.components.plan.blueprint import IN_PLACE, Blueprint, built_from
+from messaging.components.runtime import deployed, sdk
 from messaging.conventions import tokens
 from messaging.conventions.naming import BROKER, BUILT_FROM_LABEL, CONTROLLER
-from messaging.engine.docker_engine import connected
+from messaging.docker.docker_engine import connected
 
 _MIB = 1024 * 1024
 _WATCHED_IN_NODES = {*IN_PLACE, "cpu_set", "cpu_shares", "memory_reservation", "must_run", "cpus", "labels"}

@@ -7,21 +7,21 @@ from typing import Any, Protocol
 
 import pulumi
 
-from components import deployed_changes, judges
-from components.deployed_comparison import recorded_sizes
-from components.dynamic.catalogue import IN_CLUSTER, PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
-from components.dynamic.provider import PREVIEWING
-from components.dynamic.subject import Subject
-from components.event_stream import StreamTarget, has_fewer_queues, queue_classes, queues_in_cluster
-from components.plan import teams as team_plan
-from components.plan.client import ClientAddresses
-from components.runtime import program_end, sdk
-from components.transaction_rights import TransactionRights
+from messaging.components import deployed_changes, judges
+from messaging.components.deployed_comparison import recorded_sizes
+from messaging.components.dynamic.catalogue import IN_CLUSTER, PLATFORM, REGISTRY_MUST_ANSWER, CatalogueCheck
+from messaging.components.dynamic.provider import PREVIEWING
+from messaging.components.dynamic.subject import Subject
+from messaging.components.event_stream import StreamTarget, has_fewer_queues, queue_classes, queues_in_cluster
+from messaging.components.plan import teams as team_plan
+from messaging.components.plan.client import ClientAddresses
+from messaging.components.runtime import program_end, sdk
+from messaging.components.transaction_rights import TransactionRights
 from messaging.errors import MessagingError
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.subject import Subject as DeclaredSubject
 from messaging.streams import age_limit, managed_topics, model, mqtt, topics
-from messaging.streams.catalogue_names import collision_message, collisions
+from messaging.streams.catalogue.names import collision_message, collisions
 from messaging.streams.rights import AclRule, named_services
 from messaging.texts.phrases import for_stream
 

@@ -6,15 +6,15 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from components import judges
-from components.dynamic.catalogue import PENDING
-from components.dynamic.docker_drift import DECLARED
-from components.dynamic.kafka_drift import CHANGES
-from components.dynamic.stopped import KEPT
-from components.dynamic.subject import is_edited
-from components.plan.blueprint import Blueprint, arguments, built_from
-from components.plan.platform import PlatformPlan
-from components.runtime import deployed
+from messaging.components import judges
+from messaging.components.dynamic.catalogue import PENDING
+from messaging.components.dynamic.docker_drift import DECLARED
+from messaging.components.dynamic.kafka_drift import CHANGES
+from messaging.components.dynamic.stopped import KEPT
+from messaging.components.dynamic.subject import is_edited
+from messaging.components.plan.blueprint import Blueprint, arguments, built_from
+from messaging.components.plan.platform import PlatformPlan
+from messaging.components.runtime import deployed
 from messaging.config.settings import Settings
 from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.naming import (

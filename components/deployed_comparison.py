@@ -6,11 +6,11 @@ from typing import Any
 
 import pulumi
 
-from components import judges
-from components.dynamic.topics import RECORDED
-from components.plan import bridge, service_settings
-from components.plan.platform import PlatformPlan
-from components.runtime import deployed
+from messaging.components import judges
+from messaging.components.dynamic.topics import RECORDED
+from messaging.components.plan import bridge, service_settings
+from messaging.components.plan.platform import PlatformPlan
+from messaging.components.runtime import deployed
 from messaging.config.settings import Settings
 from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.naming import MONITORING

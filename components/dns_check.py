@@ -2,9 +2,9 @@
 
 import pulumi
 
-from components.dynamic.provider import has_stand_in
-from components.plan.topology import Topology
-from components.runtime import deployed
+from messaging.components.dynamic.provider import has_stand_in
+from messaging.components.plan.topology import Topology
+from messaging.components.runtime import deployed
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
 from messaging.kafka import dns_names

@@ -7,31 +7,31 @@ from typing import TYPE_CHECKING
 import pulumi
 import pulumi_docker as docker
 
-from components import deployed_changes
-from components.container import ServiceArgs, volume
-from components.dynamic.engine_guard import EngineGuard
-from components.dynamic.host_images import HostImages
-from components.dynamic.host_names import HostNames
-from components.dynamic.preflight import ADVISES, CHECKED_WITH, REUSES_VOLUMES, Preflight
-from components.dynamic.provider import FROM_SITE, PREVIEWING, TO_BUILD
-from components.plan import hosts_file
-from components.plan.blueprint import label_list
-from components.plan.host_requirements import claim, images
-from components.runtime import absent_engine, program_end, sdk
-from components.runtime.options import own_providers
 from messaging import own_image
+from messaging.components import deployed_changes
+from messaging.components.container import ServiceArgs, volume
+from messaging.components.dynamic.engine_guard import EngineGuard
+from messaging.components.dynamic.host_images import HostImages
+from messaging.components.dynamic.host_names import HostNames
+from messaging.components.dynamic.preflight import ADVISES, CHECKED_WITH, REUSES_VOLUMES, Preflight
+from messaging.components.dynamic.provider import FROM_SITE, PREVIEWING, TO_BUILD
+from messaging.components.plan import hosts_file
+from messaging.components.plan.blueprint import label_list
+from messaging.components.plan.host_requirements import claim, images
+from messaging.components.runtime import absent_engine, program_end, sdk
+from messaging.components.runtime.options import own_providers
 from messaging.config.keys import LOCAL
 from messaging.conventions import tokens
 from messaging.conventions.naming import NAMES, NETWORK
-from messaging.engine.docker_engine import ssh_options
-from messaging.engine.stack_engine import is_remote
+from messaging.docker.docker_engine import ssh_options
+from messaging.docker.stack_engine import is_remote
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from typing import Any
 
-    from components.plan.platform import PlatformPlan
-    from components.plan.topology import Topology
+    from messaging.components.plan.platform import PlatformPlan
+    from messaging.components.plan.topology import Topology
     from messaging.config.hosts import Host
 
 _declared: list[pulumi.CustomResource] = []

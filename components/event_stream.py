@@ -12,15 +12,21 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
-from components import deployed_changes, deployed_comparison, judges
-from components.dynamic.catalogue import ELSEWHERE, IN_CLUSTER, REGISTRY_MUST_ANSWER, UNJUDGED, CatalogueCheck
-from components.dynamic.provider import PREVIEWING
-from components.dynamic.subject import Subject
-from components.dynamic.topics import TopicCheck
-from components.kafka_cluster import KafkaCluster
-from components.moves import shrinking
-from components.runtime import deployed, program_end
-from components.runtime.options import component_options
+from messaging.components import deployed_changes, deployed_comparison, judges
+from messaging.components.dynamic.catalogue import (
+    ELSEWHERE,
+    IN_CLUSTER,
+    REGISTRY_MUST_ANSWER,
+    UNJUDGED,
+    CatalogueCheck,
+)
+from messaging.components.dynamic.provider import PREVIEWING
+from messaging.components.dynamic.subject import Subject
+from messaging.components.dynamic.topics import TopicCheck
+from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.moves import shrinking
+from messaging.components.runtime import deployed, program_end
+from messaging.components.runtime.options import component_options
 from messaging.config.settings import RegistryAccess
 from messaging.conventions import tokens
 from messaging.conventions.naming import THROTTLES

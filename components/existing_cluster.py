@@ -6,10 +6,10 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
-from components import deployed_changes
-from components.deployed_comparison import recorded_sizes
-from components.dynamic.existing import ExistingIdentity, login_inputs
-from components.plan.platform import PlatformPlan
+from messaging.components import deployed_changes
+from messaging.components.deployed_comparison import recorded_sizes
+from messaging.components.dynamic.existing import ExistingIdentity, login_inputs
+from messaging.components.plan.platform import PlatformPlan
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.conventions import tokens
 from messaging.security import aws, oauth_settings

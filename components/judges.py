@@ -8,14 +8,14 @@ from collections.abc import Callable
 import pulumi
 from pulumi.runtime import settings
 
-from components import plain_acls
-from components.moves.spare_names import SpareNames
-from components.moves.tracker import Tracker
-from components.runtime import monitor, program_end, withholding
-from components.runtime.policy_judge import PolicyJudge
-from components.runtime.registration import Registration
-from components.runtime.sdk import is_mocked
-from components.runtime.stack_transform import StackTransform
+from messaging.components import plain_acls
+from messaging.components.moves.spare_names import SpareNames
+from messaging.components.moves.tracker import Tracker
+from messaging.components.runtime import monitor, program_end, withholding
+from messaging.components.runtime.policy_judge import PolicyJudge
+from messaging.components.runtime.registration import Registration
+from messaging.components.runtime.sdk import is_mocked
+from messaging.components.runtime.stack_transform import StackTransform
 from messaging.conventions import tokens
 
 _STARTING_TYPES = (tokens.KAFKA_PREFIX, tokens.KAFKA_PROVIDER, tokens.COMPONENT_PREFIX)

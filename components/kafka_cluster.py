@@ -8,23 +8,23 @@ import pulumi
 import pulumi_docker as docker
 import pulumi_kafka as kafka
 
-from components import deployed_changes, judges, legacy, scaling
-from components.container import container
-from components.deployed_comparison import recorded_sizes
-from components.dynamic.broker_gate import CHOSEN, BrokerGate
-from components.dynamic.broker_guard import CONTAINER_ID, BrokerGuard, inputs_from
-from components.dynamic.cluster_settings import ClusterSettings
-from components.dynamic.gate import ClusterReady
-from components.dynamic.gate_nodes import MOVES_FROM
-from components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentity
-from components.dynamic.log_level import LogLevel
-from components.dynamic.provider import FROM_SITE, IN_STATE, PREVIEWING
-from components.plan import broker_properties
-from components.plan.blueprint import arguments, built_from
-from components.plan.listeners import OPERATOR
-from components.runtime import deployed
-from components.runtime.options import component_options
-from components.runtime.transforms import NodeWatch
+from messaging.components import deployed_changes, judges, legacy, scaling
+from messaging.components.container import container
+from messaging.components.deployed_comparison import recorded_sizes
+from messaging.components.dynamic.broker_gate import CHOSEN, BrokerGate
+from messaging.components.dynamic.broker_guard import CONTAINER_ID, BrokerGuard, inputs_from
+from messaging.components.dynamic.cluster_settings import ClusterSettings
+from messaging.components.dynamic.gate import ClusterReady
+from messaging.components.dynamic.gate_nodes import MOVES_FROM
+from messaging.components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentity
+from messaging.components.dynamic.log_level import LogLevel
+from messaging.components.dynamic.provider import FROM_SITE, IN_STATE, PREVIEWING
+from messaging.components.plan import broker_properties
+from messaging.components.plan.blueprint import arguments, built_from
+from messaging.components.plan.listeners import OPERATOR
+from messaging.components.runtime import deployed
+from messaging.components.runtime.options import component_options
+from messaging.components.runtime.transforms import NodeWatch
 from messaging.config.keys import COMBINED, DEDICATED, DEFAULT_LOG_LEVEL
 from messaging.config.security import SWITCHED
 from messaging.conventions import tokens
@@ -33,8 +33,8 @@ from messaging.kafka.release import kafka_release
 from messaging.texts.phrases import phrase, stack_key
 
 if TYPE_CHECKING:
-    from components.certificates import Certificates
-    from components.dynamic.inputs import (
+    from messaging.components.certificates import Certificates
+    from messaging.components.dynamic.inputs import (
         GateInputs,
         GateNode,
         IdentityInputs,
@@ -43,9 +43,9 @@ if TYPE_CHECKING:
         NodeMove,
         ReadyInputs,
     )
-    from components.dynamic.scaling import BrokerDrain
-    from components.plan.blueprint import Blueprint
-    from components.plan.topology import Node, Topology
+    from messaging.components.dynamic.scaling import BrokerDrain
+    from messaging.components.plan.blueprint import Blueprint
+    from messaging.components.plan.topology import Node, Topology
     from messaging.config.settings import Settings
     from messaging.streams.model import TopicSpec
 

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Unpack, overload
 
 import pulumi
 
-from components import (
+from messaging.components import (
     deployed_changes,
     judges,
     outline,
@@ -14,19 +14,19 @@ from components import (
     stack_catalogue,
     wiring,
 )
-from components.declarations import Applications, Declarations
-from components.dynamic.existing import login_inputs
-from components.dynamic.haproxy import LoadBalancerConfig
-from components.dynamic.provider import platforms
-from components.dynamic.stopped import KEPT
-from components.dynamic.stream_check import BROKERS_SETTINGS, KEPT_BROKERS
-from components.event_stream import StreamTarget
-from components.kafka_cluster import KafkaCluster
-from components.moves.platforms import prefix_outputs
-from components.plan import client, existing_cluster, platform
-from components.runtime import calls, platform_addresses, policy_check, sdk, unknown
-from components.runtime.options import component_options, is_protected
-from components.wiring.parts import Scope
+from messaging.components.declarations import Applications, Declarations
+from messaging.components.dynamic.existing import login_inputs
+from messaging.components.dynamic.haproxy import LoadBalancerConfig
+from messaging.components.dynamic.provider import platforms
+from messaging.components.dynamic.stopped import KEPT
+from messaging.components.dynamic.stream_check import BROKERS_SETTINGS, KEPT_BROKERS
+from messaging.components.event_stream import StreamTarget
+from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.moves.platforms import prefix_outputs
+from messaging.components.plan import client, existing_cluster, platform
+from messaging.components.runtime import calls, platform_addresses, policy_check, sdk, unknown
+from messaging.components.runtime.options import component_options, is_protected
+from messaging.components.wiring.parts import Scope
 from messaging.config.argument_types import KafkaPlatformArgs
 from messaging.conventions import tokens
 from messaging.streams.model import Catalogue, StreamEntry
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     import pulumi_docker as docker
     import pulumi_kafka as kafka
 
-    from components.team import Team
+    from messaging.components.team import Team
 
 
 class KafkaPlatform(pulumi.ComponentResource):
@@ -134,7 +134,7 @@ class KafkaPlatform(pulumi.ComponentResource):
         Returns a secret with the team's logins. Export it; the team's stack passes it to ``SharedPlatform``.
         """
         # Imported here: it loads cryptography, which only secured platforms need.
-        from components.team import declare_team
+        from messaging.components.team import declare_team
 
         if not (isinstance(name, str) and name in self._teams):
             parts = self._parts

@@ -2,8 +2,8 @@
 
 import pulumi
 
-from components.container import ServiceArgs
-from components.runtime.options import component_options
+from messaging.components.container import ServiceArgs
+from messaging.components.runtime.options import component_options
 from messaging.conventions import tokens
 
 

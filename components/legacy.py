@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 
 import pulumi
 
-from components.container import retained_volume
-from components.dynamic.identity import TO_RETAIN
-from components.plan import bridge, service_settings
-from components.runtime import deployed
+from messaging.components.container import retained_volume
+from messaging.components.dynamic.identity import TO_RETAIN
+from messaging.components.plan import bridge, service_settings
+from messaging.components.runtime import deployed
 from messaging.conventions import tokens
 from messaging.conventions.naming import RECOVERING
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     import pulumi_docker as docker
 
-    from components.dynamic.identity import ClusterIdentity
+    from messaging.components.dynamic.identity import ClusterIdentity
     from messaging.config.settings import Settings
 
 

@@ -4,10 +4,10 @@ from collections.abc import Mapping
 
 import pulumi
 
-from components.container import ServiceArgs
-from components.dynamic.haproxy import LoadBalancerConfig
-from components.plan.haproxy_config import FILE, VERSION_PATH, Config
-from components.runtime.options import component_options
+from messaging.components.container import ServiceArgs
+from messaging.components.dynamic.haproxy import LoadBalancerConfig
+from messaging.components.plan.haproxy_config import FILE, VERSION_PATH, Config
+from messaging.components.runtime.options import component_options
 from messaging.conventions import ports, tokens
 
 

@@ -6,9 +6,9 @@ from typing import Any
 import pulumi
 from pulumi.runtime import MockCallArgs, MockResourceArgs, rpc
 
-from components.dynamic.certificates import Authority, Certificate
-from components.dynamic.password import Password
-from components.runtime.deployed import revealed
+from messaging.components.dynamic.certificates import Authority, Certificate
+from messaging.components.dynamic.password import Password
+from messaging.components.runtime.deployed import revealed
 
 _GENERATED = {resource.__name__: resource for resource in (Authority, Certificate, Password)}
 _DYNAMIC = "pulumi-python:dynamic/messaging:"

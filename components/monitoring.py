@@ -4,11 +4,11 @@ from collections.abc import Sequence
 
 import pulumi
 
-from components.container import ServiceArgs
-from components.dynamic.container_files import MAY_WAIT, ContainerFiles
-from components.plan import monitoring, monitoring_files, pages
-from components.plan.blueprint import Blueprint, arguments, built_from
-from components.runtime.options import component_options
+from messaging.components.container import ServiceArgs
+from messaging.components.dynamic.container_files import MAY_WAIT, ContainerFiles
+from messaging.components.plan import monitoring, monitoring_files, pages
+from messaging.components.plan.blueprint import Blueprint, arguments, built_from
+from messaging.components.runtime.options import component_options
 from messaging.conventions import tokens
 
 

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from components.declarations import Declarations
-from components.runtime import program_end
+from messaging.components.declarations import Declarations
+from messaging.components.runtime import program_end
 from messaging.config.settings import Settings
 from messaging.conventions.naming import OUTLINE_FILE
 from messaging.stack.outline import Outline

@@ -6,8 +6,8 @@ from typing import Any
 import pulumi
 from pulumi.runtime import rpc
 
-from components.dynamic.provider import has_stand_in
-from components.runtime.registration import Registration
+from messaging.components.dynamic.provider import has_stand_in
+from messaging.components.runtime.registration import Registration
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
 

@@ -10,8 +10,8 @@ from typing import Any
 import pulumi
 from pulumi.runtime.settings import get_monitor
 
-from components import stack_catalogue
-from components.plan import existing_cluster, neighbours, platform
+from messaging.components import stack_catalogue
+from messaging.components.plan import existing_cluster, neighbours, platform
 from messaging.config import arguments, rules, settings, site
 from messaging.config.fields import Fault, Fields
 from messaging.config.keys import TREE
@@ -19,8 +19,8 @@ from messaging.config.sources import ArgumentSources
 from messaging.conventions.naming import INSTANCE_RULE
 from messaging.errors import MessagingError
 from messaging.security.own_users import reserved
-from messaging.streams import catalogue
-from messaging.streams.catalogue_keys import ENVIRONMENTS
+from messaging.streams.catalogue import loading as catalogue
+from messaging.streams.catalogue.keys import ENVIRONMENTS
 from messaging.streams.model import Catalogue
 from messaging.texts.phrases import for_platform, snake_case
 from messaging.workspace.stack_files import PREFIX

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import pulumi
 
-from components import docker_hosts, judges, recovery, stack_catalogue, wiring
-from components.runtime import policy_check, sdk
+from messaging.components import docker_hosts, judges, recovery, stack_catalogue, wiring
+from messaging.components.runtime import policy_check, sdk
 from messaging.config.settings import load as load_settings
 from messaging.errors import MessagingError
-from messaging.streams.catalogue import load as load_catalogue
+from messaging.streams.catalogue.loading import load as load_catalogue
 
 if TYPE_CHECKING:
     from pathlib import Path

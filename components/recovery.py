@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pulumi
 
-from components.runtime import deployed, sdk
+from messaging.components.runtime import deployed, sdk
 from messaging.config.settings import Settings
 from messaging.conventions import recovered, tokens
 from messaging.conventions.naming import RECOVERING
 from messaging.conventions.recovered import Recovered
-from messaging.engine.docker_engine import address_of
-from messaging.engine.stack_engine import is_remote
+from messaging.docker.docker_engine import address_of
+from messaging.docker.stack_engine import is_remote
 from messaging.errors import CommandError, MessagingError
 from messaging.stack import recovery, state_file
 from messaging.stack.recovery import Recovery

@@ -4,17 +4,17 @@ from typing import TYPE_CHECKING
 
 import pulumi
 
-from components.dynamic.kept_volumes import KeptVolumes
-from components.dynamic.scaling import LAST_CHANGE, BrokerDrain, Rebalance
-from components.plan.listeners import OPERATOR
+from messaging.components.dynamic.kept_volumes import KeptVolumes
+from messaging.components.dynamic.scaling import LAST_CHANGE, BrokerDrain, Rebalance
+from messaging.components.plan.listeners import OPERATOR
 from messaging.config.security import SWITCHED
 from messaging.conventions.naming import BROKER, DATA
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from components.dynamic.inputs import CountChange, PlacedBroker, ScalingInputs
-    from components.plan.topology import Node, Topology
+    from messaging.components.dynamic.inputs import CountChange, PlacedBroker, ScalingInputs
+    from messaging.components.plan.topology import Node, Topology
     from messaging.config.settings import Settings
 
 _MIB = 1024 * 1024

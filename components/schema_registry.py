@@ -5,10 +5,10 @@ from collections.abc import Sequence
 import pulumi
 import pulumi_docker as docker
 
-from components.container import ServiceArgs
-from components.dynamic.healthy import READY_SECONDS, ContainerHealthy
-from components.plan.blueprint import Blueprint
-from components.runtime.options import component_options
+from messaging.components.container import ServiceArgs
+from messaging.components.dynamic.healthy import READY_SECONDS, ContainerHealthy
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.runtime.options import component_options
 from messaging.conventions import tokens
 
 

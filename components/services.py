@@ -6,21 +6,21 @@ from functools import cache
 
 import pulumi
 
-from components.access import Users
-from components.backup import Backup, Secret
-from components.bridge import Bridge
-from components.canary import Canary
-from components.container import OtherService, ServiceArgs
-from components.docker_hosts import DockerHosts
-from components.existing_cluster import ExistingCluster
-from components.kafka_cluster import KafkaCluster
-from components.kafka_ui import KafkaUI
-from components.monitoring import Monitoring
-from components.plan import pages
-from components.plan.platform import PlatformPlan
-from components.plan.service import ServicePlan
-from components.plan.services import PLANNERS
-from components.runtime import program_end
+from messaging.components.access import Users
+from messaging.components.backup import Backup, Secret
+from messaging.components.bridge import Bridge
+from messaging.components.canary import Canary
+from messaging.components.container import OtherService, ServiceArgs
+from messaging.components.docker_hosts import DockerHosts
+from messaging.components.existing_cluster import ExistingCluster
+from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.kafka_ui import KafkaUI
+from messaging.components.monitoring import Monitoring
+from messaging.components.plan import pages
+from messaging.components.plan.platform import PlatformPlan
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.services import PLANNERS
+from messaging.components.runtime import program_end
 from messaging.conventions import naming, service_table
 from messaging.streams.model import StreamEntry
 

@@ -7,17 +7,17 @@ from typing import Any
 import pulumi
 import pulumi_kafka as kafka
 
-from components import judges
-from components.declarations import Applications, Declarations, refusal
-from components.dynamic.existing import login_inputs
-from components.dynamic.provider import STAND_IN_TEXT, stand_ins
-from components.event_stream import StreamTarget
-from components.existing_cluster import provider_login
-from components.moves.platforms import prefix_outputs
-from components.plan import teams as team_plan
-from components.plan.client import ClientAddresses
-from components.runtime import platform_addresses, policy_check, sdk, unknown
-from components.runtime.options import component_options, is_protected
+from messaging.components import judges
+from messaging.components.declarations import Applications, Declarations, refusal
+from messaging.components.dynamic.existing import login_inputs
+from messaging.components.dynamic.provider import STAND_IN_TEXT, stand_ins
+from messaging.components.event_stream import StreamTarget
+from messaging.components.existing_cluster import provider_login
+from messaging.components.moves.platforms import prefix_outputs
+from messaging.components.plan import teams as team_plan
+from messaging.components.plan.client import ClientAddresses
+from messaging.components.runtime import platform_addresses, policy_check, sdk, unknown
+from messaging.components.runtime.options import component_options, is_protected
 from messaging.config.argument_types import OverridesArgs
 from messaging.config.settings import RegistryAccess
 from messaging.conventions import tokens

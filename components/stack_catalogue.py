@@ -4,24 +4,24 @@ from pathlib import Path
 
 import pulumi
 
-from components.dynamic import provider
-from components.runtime import deployed
+from messaging.components.dynamic import provider
+from messaging.components.runtime import deployed
 from messaging.conventions import tokens
-from messaging.streams import catalogue_stacks, catalogue_warnings
+from messaging.streams.catalogue import stacks, warnings
 from messaging.streams.model import Catalogue
 
 
 def select(catalogue: Catalogue, folder: Path, project: Path, environment: str) -> Catalogue:
     """Returns what this stack gets of the catalogue in a folder, and shows the catalogue's warnings."""
     stack = pulumi.get_stack()
-    catalogue_stacks.refuse_misspelled(catalogue, stack, environment, catalogue_warnings.stacks_of(project))
-    for warning in catalogue_warnings.find(catalogue, folder, project):
+    stacks.refuse_misspelled(catalogue, stack, environment, warnings.stacks_of(project))
+    for warning in warnings.find(catalogue, folder, project):
         pulumi.log.warn(warning)
     provider.entry_files.update(catalogue.files)
-    return catalogue_stacks.for_stack(catalogue, stack, environment)
+    return stacks.for_stack(catalogue, stack, environment)
 
 
 def in_deployed_order(catalogue: Catalogue, prefix: str = "") -> Catalogue:
     """Returns the catalogue in the order of the state, so that moving an entry changes no input."""
     before = deployed.outputs(tokens.CATALOGUE_CHECK, f"{prefix}streams-check")
-    return catalogue_stacks.in_order(catalogue, before.get("streams") or (), before.get("deleted") or ())
+    return stacks.in_order(catalogue, before.get("streams") or (), before.get("deleted") or ())

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pulumi
 
-from components import deployed_comparison
-from components.container import ServiceArgs
-from components.event_stream import EventStreamArgs, StreamTarget
-from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
-from components.plan import platform
-from components.schema_registry import SchemaRegistry
 from messaging import languages
+from messaging.components import deployed_comparison
+from messaging.components.container import ServiceArgs
+from messaging.components.event_stream import EventStreamArgs, StreamTarget
+from messaging.components.kafka_cluster import KafkaCluster, KafkaClusterArgs
+from messaging.components.plan import platform
+from messaging.components.schema_registry import SchemaRegistry
 from messaging.config import settings
 from messaging.config.sources import site_folder
 from messaging.conventions.naming import SCHEMA_REGISTRY

@@ -6,10 +6,10 @@ from typing import Any, Literal, Required, TypedDict, Unpack, overload
 
 import pulumi
 
-from components.declarations import PlatformComponent, after, declarations_of, refusal
-from components.dynamic.stream_check import StreamCheck
-from components.event_stream import EventStream, EventStreamArgs
-from components.runtime import calls, unknown
+from messaging.components.declarations import PlatformComponent, after, declarations_of, refusal
+from messaging.components.dynamic.stream_check import StreamCheck
+from messaging.components.event_stream import EventStream, EventStreamArgs
+from messaging.components.runtime import calls, unknown
 from messaging.streams import overruled
 from messaging.streams.arguments import read_stream
 from messaging.texts.phrases import for_stream

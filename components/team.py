@@ -8,15 +8,15 @@ from typing import Any
 
 import pulumi
 
-from components.access import acl, credential
-from components.certificates import Certificates
-from components.declarations import Declarations, refusal
-from components.dynamic.password import Password
-from components.kafka_cluster import KafkaCluster
-from components.plan import haproxy_teams
-from components.plan import teams as team_plan
-from components.plan.platform import PlatformPlan, promises
-from components.runtime import sdk, unknown
+from messaging.components.access import acl, credential
+from messaging.components.certificates import Certificates
+from messaging.components.declarations import Declarations, refusal
+from messaging.components.dynamic.password import Password
+from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.plan import haproxy_teams
+from messaging.components.plan import teams as team_plan
+from messaging.components.plan.platform import PlatformPlan, promises
+from messaging.components.runtime import sdk, unknown
 from messaging.config.security import SCRAM
 from messaging.conventions import tokens
 from messaging.security import own_users, team_access, teams

@@ -9,8 +9,8 @@ from typing import Self
 
 import pulumi
 
-from components import legacy
-from components.runtime import deployed
+from messaging.components import legacy
+from messaging.components.runtime import deployed
 from messaging.config.settings import Settings
 from messaging.conventions import tokens
 from messaging.streams import rights

@@ -1,6 +1,6 @@
 """``python -m images``."""
 
-from images.cli import main
+from messaging.images.cli import main
 
 if __name__ == "__main__":
     main()

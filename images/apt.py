@@ -13,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
 
-from images.steps import Log
+from messaging.images.steps import Log
 
 ETC = Path("/etc/apt")
 """The host's apt configuration."""

@@ -13,10 +13,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from host.errors import HostError
-from images import daemon, debian, downloads
-from images.catalogue import CHECKOUT, LABEL, PROJECT, Image
-from images.steps import Log
+from messaging.docker.errors import HostError
+from messaging.images import daemon, debian, downloads
+from messaging.images.catalogue import CHECKOUT, LABEL, PROJECT, Image
+from messaging.images.steps import Log
 
 LOGS = PROJECT / "build" / "images"
 """Folder for a log of each image, and the working folder of a build."""

@@ -1,6 +1,6 @@
 """The images, their contents, and the names that follow from these.
 
-Each image has a folder here. Its files determine how it is built (:mod:`images.build`):
+Each image has a folder here. Its files determine how it is built (:mod:`messaging.images.build`):
 
 * ``packages``: names of Debian packages, one a line;
 * ``pom.xml`` with ``artifacts.sha256``: artifacts from Maven repositories;
@@ -18,12 +18,13 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+import messaging
 from messaging import own_image
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = messaging.DATA
 """The parent of this folder: a checkout, or the installed package."""
-CODE = ROOT if (ROOT / "messaging").is_dir() else ROOT.parent
-"""The parent of `messaging`: beside this folder, or around it."""
+CODE = Path(messaging.__file__).parent.parent
+"""The parent of `messaging`."""
 PROJECT = next(
     (folder for folder in (Path.cwd(), *Path.cwd().parents) if (folder / "Pulumi.yaml").exists()), Path.cwd()
 )

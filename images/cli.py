@@ -7,13 +7,14 @@ from typing import Annotated
 
 import typer
 
-from host import context, packages
-from host.errors import HostError
-from images import daemon, downloads, source
-from images.build import LOGS, build_lock, missing, say
-from images.build import build as build_images
-from images.catalogue import CHECKOUT, IMAGES, LABEL, PROJECT, ROOT
-from images.steps import Log
+from messaging.docker import context
+from messaging.docker.errors import HostError
+from messaging.images import daemon, downloads, source
+from messaging.images.build import LOGS, build_lock, missing, say
+from messaging.images.build import build as build_images
+from messaging.images.catalogue import CHECKOUT, IMAGES, LABEL, PROJECT, ROOT
+from messaging.images.steps import Log
+from messaging.machine import packages
 
 app = typer.Typer(
     no_args_is_help=True,

@@ -11,9 +11,9 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
-from host.errors import HostError
-from images.catalogue import CHECKOUT, LABEL
-from images.steps import Log
+from messaging.docker.errors import HostError
+from messaging.images.catalogue import CHECKOUT, LABEL
+from messaging.images.steps import Log
 
 WORKSHOP = "assembled"
 """The stage of a Dockerfile that only creates files for the last one."""
@@ -76,7 +76,9 @@ def ask(*words: str, environment: Mapping[str, str] | None = None) -> str:
             ["docker", *words], capture_output=True, text=True, check=False, env=environment
         )
     except FileNotFoundError:
-        raise HostError("`docker` is not installed: `python3 -m host packages images` installs it") from None
+        raise HostError(
+            "`docker` is not installed: `python3 -m messaging.machine packages images` installs it"
+        ) from None
     if done.returncode:
         raise HostError(f"`docker {' '.join(words[:2])}` failed: {done.stderr.strip()}")
     return done.stdout

@@ -1,17 +1,17 @@
 """Creates Debian images: the base from nothing, and layers with additional packages.
 
-Packages are downloaded on the host (:mod:`images.apt`) and installed in a container without network, which is
-then committed. With a Dockerfile, the packages, or the sources with their credentials, would stay in a layer,
-because the classic builder has no mounts.
+Packages are downloaded on the host (:mod:`messaging.images.apt`) and installed in a container without
+network, which is then committed. With a Dockerfile, the packages, or the sources with their credentials,
+would stay in a layer, because the classic builder has no mounts.
 """
 
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
 
-from images import apt, daemon
-from images.catalogue import CERTIFICATES, SUITE
-from images.steps import Log
+from messaging.images import apt, daemon
+from messaging.images.catalogue import CERTIFICATES, SUITE
+from messaging.images.steps import Log
 
 # containers need no manuals and translations; the copyright files stay
 _DPKG_OPTIONS = (

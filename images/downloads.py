@@ -10,9 +10,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from host.errors import HostError
-from images.catalogue import Image
-from images.steps import Log
+from messaging.docker.errors import HostError
+from messaging.images.catalogue import Image
+from messaging.images.steps import Log
 from messaging.own_image import PYTHON
 
 LIST = "artifacts.sha256"

@@ -14,10 +14,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import TYPE_CHECKING
 
-from images import daemon, downloads
-from images.catalogue import CHECKOUT, LABEL
 from messaging import own_image
-from messaging.engine.docker_engine import DockerEngineError, first_error, has_image, pull_if_missing
+from messaging.docker.docker_engine import DockerEngineError, first_error, has_image, pull_if_missing
+from messaging.images import daemon, downloads
+from messaging.images.catalogue import CHECKOUT, LABEL
 from messaging.texts.phrases import phrase, stack_key
 
 if TYPE_CHECKING:

@@ -17,10 +17,11 @@ from typing import TYPE_CHECKING, Any
 
 import yaml
 
-from host import context, packages
-from host.errors import HostError
-from images import daemon
-from images.catalogue import IMAGES, PROJECT, ROOT
+from messaging.docker import context
+from messaging.docker.errors import HostError
+from messaging.images import daemon
+from messaging.images.catalogue import IMAGES, PROJECT, ROOT
+from messaging.machine import packages
 from messaging.texts.documents import DocumentError, read_yaml_file
 
 if TYPE_CHECKING:

@@ -6,7 +6,7 @@ import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from host.errors import HostError
+from messaging.docker.errors import HostError
 
 _TAIL_LINES = 25
 
@@ -24,7 +24,8 @@ class Log:
         """Runs a command to its end."""
         if shutil.which(command[0]) is None:
             raise HostError(
-                f"`{command[0]}` is not installed: `python3 -m host packages images` installs it, or says how"
+                f"`{command[0]}` is not installed: `python3 -m messaging.machine packages images` "
+                "installs it, or says how"
             )
         started = time.monotonic()
         with self.path.open("a") as log:

@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from messaging.engine.engine_ping import stand_in
+from messaging.docker.engine_ping import stand_in
 
 if __name__ == "__main__":
     with stand_in() as served:

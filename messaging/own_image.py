@@ -44,7 +44,7 @@ def sources(code: Path = _CODE) -> dict[Path, Path]:
         ".".join(path.relative_to(code).with_suffix("").parts) for path in files if path.suffix == ".py"
     ]
     # No image has Docker's SDK.
-    files |= imports.needed(entries, {"messaging": package}, ["messaging.engine.docker_engine"])
+    files |= imports.needed(entries, {"messaging": package}, ["messaging.docker.docker_engine"])
     return {path.relative_to(code): path for path in sorted(files)}
 
 

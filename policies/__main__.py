@@ -5,9 +5,13 @@ import threading
 from datetime import UTC, datetime
 from pathlib import Path
 
-from guardrails import exceptions, levels, pack
-from guardrails.rule import RULES
 from pulumi_policy import EnforcementLevel, PolicyPack
+
+# The policies beside this file, whichever checkout the virtual environment belongs to: a pull request is also
+# judged by a copy of its base's pack.
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from messaging.guardrails import exceptions, levels, pack
+from messaging.guardrails.rule import RULES
 
 file = Path(__file__).resolve().with_name("exceptions.json")
 try:

@@ -23,7 +23,7 @@ from messaging import imports  # noqa: E402
 
 FOLDER = "iot_platform_messaging_client"
 """The client's own folder in site-packages: it must share no file with the platform's package."""
-DOCKER = "messaging.engine.docker_engine"
+DOCKER = "messaging.docker.docker_engine"
 """Left out of the package: only the platform's own programs take their certificates from containers."""
 
 

@@ -13,11 +13,11 @@ from urllib.parse import urlsplit
 
 import pulumi
 
-from components.dynamic import store_probe
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify_once
+from messaging.components.dynamic import store_probe
+from messaging.components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify_once
 from messaging.config.hosts import is_loopback
-from messaging.engine.docker_engine import DockerEngineError, address_of, connected, has_image
-from messaging.engine.stack_engine import is_remote
+from messaging.docker.docker_engine import DockerEngineError, address_of, connected, has_image
+from messaging.docker.stack_engine import is_remote
 from messaging.report import retention
 from messaging.texts.phrases import phrase, stack_key
 

@@ -5,8 +5,8 @@ update passed it and then failed. If it refuses, the update stops and later node
 waits, it moves partition leaders back to brokers that were already restarted
 (:mod:`messaging.kafka.leadership`).
 
-Its check validates new settings with the new image first (:mod:`components.dynamic.start_check`). When a
-broker is removed for good, deleting its gate unregisters the broker from the cluster.
+Its check validates new settings with the new image first (:mod:`messaging.components.dynamic.start_check`).
+When a broker is removed for good, deleting its gate unregisters the broker from the cluster.
 
 A node that moves to another host starts with an empty volume, so its gate also requires that the others have
 all its data.
@@ -18,8 +18,8 @@ from typing import Any, Final, cast
 
 from pulumi.dynamic import DiffResult
 
-from components.dynamic import advice, canary_report, restart_check, start_check
-from components.dynamic.gate_nodes import (
+from messaging.components.dynamic import advice, canary_report, restart_check, start_check
+from messaging.components.dynamic.gate_nodes import (
     MOVES_FROM,
     addresses_by_name,
     engines_of,
@@ -28,8 +28,8 @@ from components.dynamic.gate_nodes import (
     nodes_of,
     own_node,
 )
-from components.dynamic.inputs import GateInputs, NodeInCluster, NodeMove
-from components.dynamic.provider import (
+from messaging.components.dynamic.inputs import GateInputs, NodeInCluster, NodeMove
+from messaging.components.dynamic.provider import (
     FROM_SITE,
     PREVIEWING,
     DynamicResource,
@@ -42,9 +42,9 @@ from components.dynamic.provider import (
     stack_name,
     without_traceback,
 )
-from components.dynamic.restart_reasons import reasons
+from messaging.components.dynamic.restart_reasons import reasons
 from messaging.config import site
-from messaging.engine.docker_engine import DockerEngineError, NoAnswerError
+from messaging.docker.docker_engine import DockerEngineError, NoAnswerError
 from messaging.kafka import cluster, observe, roll
 from messaging.kafka.cluster import View
 from messaging.kafka.findings import Finding

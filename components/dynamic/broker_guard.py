@@ -13,9 +13,15 @@ from typing import Any, Final
 
 import pulumi
 
-from components.dynamic import broker_gate
-from components.dynamic.inputs import GateInputs, NodeInCluster
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, addresses, without_traceback
+from messaging.components.dynamic import broker_gate
+from messaging.components.dynamic.inputs import GateInputs, NodeInCluster
+from messaging.components.dynamic.provider import (
+    DynamicResource,
+    EmptyProvider,
+    Refusal,
+    addresses,
+    without_traceback,
+)
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError, first_answer
 from messaging.texts.phrases import phrase

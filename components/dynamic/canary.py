@@ -9,9 +9,15 @@ from contextlib import suppress
 from operator import not_
 from typing import Any
 
-from components.dynamic import existing
-from components.dynamic.provider import DynamicResource, EmptyProvider, addresses, notify, notify_once
-from components.dynamic.topics import LOOK_SECONDS
+from messaging.components.dynamic import existing
+from messaging.components.dynamic.provider import (
+    DynamicResource,
+    EmptyProvider,
+    addresses,
+    notify,
+    notify_once,
+)
+from messaging.components.dynamic.topics import LOOK_SECONDS
 from messaging.conventions.naming import CANARY_TOPIC
 from messaging.kafka import canary_topic, cluster
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer

@@ -8,7 +8,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from messaging.engine.docker_engine import DockerEngineError, connected
+from messaging.docker.docker_engine import DockerEngineError, connected
 from messaging.services.settings_file import PORT
 from messaging.texts.text import counted
 

@@ -12,9 +12,9 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from components.dynamic import stopped
-from components.dynamic.provider import DynamicResource, EmptyProvider, notify
-from components.dynamic.subject import READ_SECONDS, open_registry
+from messaging.components.dynamic import stopped
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, notify
+from messaging.components.dynamic.subject import READ_SECONDS, open_registry
 from messaging.languages.compatibility import LEVELS
 from messaging.registry.check import find_version, is_version, refusal, subject_from_inputs, unportable
 from messaging.registry.client import RateLimitError, RegistryClient, RegistryError, UnreachableError

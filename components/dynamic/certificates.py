@@ -10,7 +10,7 @@ from typing import Any
 
 import pulumi
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, notify
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from messaging.security import certificates
 from messaging.security.certificates import Pair
 

@@ -15,8 +15,8 @@ from functools import partial
 from operator import not_
 from typing import Any
 
-from components.dynamic import kafka_drift, retention_check, stopped, topics
-from components.dynamic.provider import (
+from messaging.components.dynamic import kafka_drift, retention_check, stopped, topics
+from messaging.components.dynamic.provider import (
     PREVIEWING,
     DynamicResource,
     EmptyProvider,
@@ -25,8 +25,8 @@ from components.dynamic.provider import (
     notify,
     notify_once,
 )
-from components.dynamic.restart_reasons import changes
-from components.dynamic.topics import LOOK_SECONDS
+from messaging.components.dynamic.restart_reasons import changes
+from messaging.components.dynamic.topics import LOOK_SECONDS
 from messaging.config.broker_settings import DYNAMIC, are_forgotten, same
 from messaging.conventions.naming import REPAIRING
 from messaging.kafka import cluster

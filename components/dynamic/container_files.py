@@ -3,10 +3,10 @@
 from collections.abc import Collection
 from typing import Any, ClassVar
 
-from components.dynamic.haproxy import packed
-from components.dynamic.provider import DynamicResource, EmptyProvider, notify
-from components.plan import manual
-from messaging.engine.docker_engine import NoAnswerError, connected, write_files
+from messaging.components.dynamic.haproxy import packed
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, notify
+from messaging.components.plan import manual
+from messaging.docker.docker_engine import NoAnswerError, connected, write_files
 
 MAY_WAIT = "mayWait"
 """An input: if the host is down, the update goes on, and the next one writes the files."""

@@ -1,15 +1,21 @@
 """DataFolder: the host's folder to which a node's volume is bound. It is created and deleted with the volume.
 
-The preflight has checked its disk before: :mod:`components.dynamic.preflight_folders`.
+The preflight has checked its disk before: :mod:`messaging.components.dynamic.preflight_folders`.
 """
 
 from contextlib import suppress
 from typing import Any, cast
 
-from components.dynamic.inputs import FolderInputs
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify, without_traceback
-from messaging.engine.data_folders import Content, NodeFolder, find_volume, volume_options
-from messaging.engine.docker_engine import DockerEngineError, connected
+from messaging.components.dynamic.inputs import FolderInputs
+from messaging.components.dynamic.provider import (
+    DynamicResource,
+    EmptyProvider,
+    Refusal,
+    notify,
+    without_traceback,
+)
+from messaging.docker.data_folders import Content, NodeFolder, find_volume, volume_options
+from messaging.docker.docker_engine import DockerEngineError, connected
 
 
 class DataFolderProvider(EmptyProvider):

@@ -9,10 +9,10 @@ import os
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from components.dynamic.advice import docker
-from components.dynamic.provider import notify
-from components.dynamic.refreshing import has_refreshed
-from components.plan.host_requirements import HostFacts
+from messaging.components.dynamic.advice import docker
+from messaging.components.dynamic.provider import notify
+from messaging.components.dynamic.refreshing import has_refreshed
+from messaging.components.plan.host_requirements import HostFacts
 from messaging.conventions.naming import BROKER, BUILT_FROM_LABEL, CONTROLLER, REPAIRING, Owner, data_volume
 from messaging.conventions.urns import Urn
 from messaging.errors import CommandError

@@ -15,10 +15,10 @@ from typing import Any
 
 from pulumi.dynamic import ReadResult
 
-from components.dynamic import preflight_facts
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, without_traceback
-from messaging.engine import stack_engine
-from messaging.engine.stack_engine import EngineMatch, StackEngine
+from messaging.components.dynamic import preflight_facts
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, without_traceback
+from messaging.docker import stack_engine
+from messaging.docker.stack_engine import EngineMatch, StackEngine
 from messaging.texts.phrases import join_phrases, phrase
 
 

@@ -11,9 +11,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from components.dynamic import kafka_drift
-from components.dynamic.provider import DynamicResource, EmptyProvider, notify
-from components.dynamic.topics import RECORDED, stale_state_refusals
+from messaging.components.dynamic import kafka_drift
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, notify
+from messaging.components.dynamic.topics import RECORDED, stale_state_refusals
 from messaging.config.broker_settings import same
 from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.kafka import cluster, wanted_topics
@@ -22,7 +22,7 @@ from messaging.kafka.wanted_topics import ExistingTopics, WantedTopic
 from messaging.security import aws, oauth_settings
 from messaging.security.credentials import Account, Credentials, PasswordAccount
 from messaging.streams import age_limit, overruled
-from messaging.streams.catalogue_names import collision_message, collisions
+from messaging.streams.catalogue.names import collision_message, collisions
 from messaging.texts.phrases import entry_file, first_few, join_phrases, phrase, stack_key, unless_stream
 
 ANSWER_SECONDS = 10.0

@@ -10,10 +10,10 @@ The gate before a node's restart is in `broker_gate`. This module keeps its name
 import itertools
 from collections.abc import Callable, Sequence
 
-from components.dynamic import canary_report
-from components.dynamic.broker_gate import declared_nodes
-from components.dynamic.inputs import ReadyInputs
-from components.dynamic.provider import (
+from messaging.components.dynamic import canary_report
+from messaging.components.dynamic.broker_gate import declared_nodes
+from messaging.components.dynamic.inputs import ReadyInputs
+from messaging.components.dynamic.provider import (
     DynamicResource,
     EmptyProvider,
     Refusal,

@@ -2,8 +2,8 @@
 
 from typing import Final
 
-from components.dynamic.inputs import NodeInCluster
-from components.dynamic.provider import addresses
+from messaging.components.dynamic.inputs import NodeInCluster
+from messaging.components.dynamic.provider import addresses
 from messaging.kafka import observe, roll
 from messaging.kafka.protocol import Address
 

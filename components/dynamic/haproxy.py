@@ -11,10 +11,10 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from components.dynamic import stopped
-from components.dynamic.advice import docker as docker_command
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal
-from messaging.engine.docker_engine import DockerEngineError, connected, read_file, write_files
+from messaging.components.dynamic import stopped
+from messaging.components.dynamic.advice import docker as docker_command
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, Refusal
+from messaging.docker.docker_engine import DockerEngineError, connected, read_file, write_files
 from messaging.waiting import until
 
 if TYPE_CHECKING:

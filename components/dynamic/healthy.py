@@ -6,9 +6,9 @@ runs right after an update can reach them.
 
 from typing import Any, NamedTuple
 
-from components.dynamic.advice import docker
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
-from messaging.engine.docker_engine import DockerEngineError, connected, health
+from messaging.components.dynamic.advice import docker
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
+from messaging.docker.docker_engine import DockerEngineError, connected, health
 from messaging.texts.phrases import phrase, stack_key
 from messaging.waiting import until
 

@@ -3,9 +3,9 @@
 import time
 from typing import Any
 
-from components.dynamic import preflight_facts
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify
-from messaging.engine.docker_engine import DockerEngineError, connected, copy_images, has_image
+from messaging.components.dynamic import preflight_facts
+from messaging.components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, notify
+from messaging.docker.docker_engine import DockerEngineError, connected, copy_images, has_image
 
 PROGRESS_SECONDS = 30
 _MB = 1_000_000

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider
-from components.dynamic.secret_files import write
-from messaging.engine.docker_engine import connected
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider
+from messaging.components.dynamic.secret_files import write
+from messaging.docker.docker_engine import connected
 
 
 class HostNamesProvider(EmptyProvider):

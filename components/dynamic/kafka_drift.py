@@ -5,9 +5,9 @@ import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from components.dynamic import retention_check
-from components.dynamic.provider import notify_once
-from components.dynamic.refreshing import has_refreshed
+from messaging.components.dynamic import retention_check
+from messaging.components.dynamic.provider import notify_once
+from messaging.components.dynamic.refreshing import has_refreshed
 from messaging.conventions.naming import REPAIRING
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address

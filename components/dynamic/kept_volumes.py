@@ -7,11 +7,11 @@ which is protected in their place, deletes them.
 
 from typing import Any
 
-from components.dynamic.provider import DynamicResource, EmptyProvider, notify, without_traceback
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, notify, without_traceback
 from messaging.conventions.naming import data_volume
 from messaging.conventions.ports import MOST_BROKERS
-from messaging.engine.data_folders import remove_volume
-from messaging.engine.docker_engine import NoAnswerError, connected
+from messaging.docker.data_folders import remove_volume
+from messaging.docker.docker_engine import NoAnswerError, connected
 
 
 class KeptVolumesProvider(EmptyProvider):

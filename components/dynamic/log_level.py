@@ -8,18 +8,18 @@ a node forgets them when it restarts. Only a stack that sets a level has this re
 from contextlib import suppress
 from typing import Any
 
-from components.dynamic.haproxy import packed
-from components.dynamic.provider import (
+from messaging.components.dynamic.haproxy import packed
+from messaging.components.dynamic.provider import (
     PREVIEWING,
     DynamicResource,
     EmptyProvider,
     notify_once,
     without_traceback,
 )
-from components.plan.broker_properties import DATA_FOLDER
+from messaging.components.plan.broker_properties import DATA_FOLDER
 from messaging.config.keys import DEFAULT_LOG_LEVEL
-from messaging.engine.data_folders import LOG_LEVEL_FILE
-from messaging.engine.docker_engine import DockerEngineError, connected, read_file, write_files
+from messaging.docker.data_folders import LOG_LEVEL_FILE
+from messaging.docker.docker_engine import DockerEngineError, connected, read_file, write_files
 
 
 class LogLevelProvider(EmptyProvider):

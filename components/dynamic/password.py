@@ -5,7 +5,7 @@ from typing import Any
 
 import pulumi
 
-from components.dynamic.provider import DynamicResource, EmptyProvider
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider
 
 
 class PasswordProvider(EmptyProvider):

@@ -18,9 +18,9 @@ from typing import Any, Self
 
 from pulumi.dynamic import ReadResult
 
-from components.dynamic import docker_drift, preflight_facts, preflight_folders, preflight_probe
-from components.dynamic.identity import RENAME_REFUSAL, has_data
-from components.dynamic.provider import (
+from messaging.components.dynamic import docker_drift, preflight_facts, preflight_folders, preflight_probe
+from messaging.components.dynamic.identity import RENAME_REFUSAL, has_data
+from messaging.components.dynamic.provider import (
     FROM_SITE,
     PREVIEWING,
     TO_BUILD,
@@ -30,13 +30,13 @@ from components.dynamic.provider import (
     notify,
     without_traceback,
 )
-from components.plan import host_requirements, hosts_together
-from components.plan.host_requirements import HostFacts
+from messaging.components.plan import host_requirements, hosts_together
+from messaging.components.plan.host_requirements import HostFacts
 from messaging.config import site
 from messaging.conventions.naming import BROKER, RECOVERING, ROLE_LABEL, data_volume
-from messaging.engine import stack_engine
-from messaging.engine.docker_engine import WITHOUT_REGISTRY, DockerEngineError, NoAnswerError
-from messaging.engine.stack_engine import EngineMatch, StackEngine
+from messaging.docker import stack_engine
+from messaging.docker.docker_engine import WITHOUT_REGISTRY, DockerEngineError, NoAnswerError
+from messaging.docker.stack_engine import EngineMatch, StackEngine
 from messaging.kafka import protocol
 from messaging.texts.phrases import join_phrases, phrase
 from messaging.texts.text import short_list

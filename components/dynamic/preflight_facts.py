@@ -12,19 +12,19 @@ from typing import Any
 from docker import APIClient
 from docker.errors import APIError
 
-from components.dynamic import preflight_probe
-from components.dynamic.provider import notify, warn_once
-from components.plan.host_requirements import HostFacts, Port, ports
+from messaging.components.dynamic import preflight_probe
+from messaging.components.dynamic.provider import notify, warn_once
+from messaging.components.plan.host_requirements import HostFacts, Port, ports
 from messaging.conventions.naming import BROKER, CONTROLLER, ROLE_LABEL
-from messaging.engine.docker_engine import (
+from messaging.docker.docker_engine import (
     DockerEngineError,
     address_of,
     connected,
     has_image,
     pull_if_missing,
 )
-from messaging.engine.node_files import NodeFiles
-from messaging.engine.stack_engine import is_remote
+from messaging.docker.node_files import NodeFiles
+from messaging.docker.stack_engine import is_remote
 
 _MIB = 1024 * 1024
 _LOOPBACKS = ("127.0.0.1", "::1")
@@ -164,7 +164,7 @@ def pull(docker_host: str, image: str) -> None:
 
 def build(docker_host: str, python: str) -> None:
     """Builds the project's own image on a public Python image, or raises a DockerEngineError."""
-    from images import on_public  # few runs need it
+    from messaging.images import on_public  # few runs need it
 
     with connected(docker_host) as client:
         on_public.build(client, python)

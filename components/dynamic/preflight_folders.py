@@ -3,14 +3,14 @@
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from components.dynamic.identity import overridable_refusals
-from components.dynamic.provider import notify_once
-from components.plan.data_folders import Objection, Placement, objections
-from components.plan.host_requirements import Claim, HostFacts
+from messaging.components.dynamic.identity import overridable_refusals
+from messaging.components.dynamic.provider import notify_once
+from messaging.components.plan.data_folders import Objection, Placement, objections
+from messaging.components.plan.host_requirements import Claim, HostFacts
 from messaging.conventions.naming import data_volume
-from messaging.engine.data_folders import IMAGE_LABEL, NodeFolder, find_volume, folder_of
-from messaging.engine.docker_engine import DockerEngineError, connected, has_image
-from messaging.engine.stack_engine import StackEngine
+from messaging.docker.data_folders import IMAGE_LABEL, NodeFolder, find_volume, folder_of
+from messaging.docker.docker_engine import DockerEngineError, connected, has_image
+from messaging.docker.stack_engine import StackEngine
 
 if TYPE_CHECKING:
     from docker import APIClient

@@ -8,8 +8,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from components.plan.host_requirements import Port
-from messaging.engine.docker_engine import connected
+from messaging.components.plan.host_requirements import Port
+from messaging.docker.docker_engine import connected
 
 if TYPE_CHECKING:
     from docker import APIClient

@@ -19,7 +19,7 @@ import pulumi
 from pulumi import dynamic
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc
 
-from components.dynamic import refreshing
+from messaging.components.dynamic import refreshing
 from messaging.errors import MessagingError
 from messaging.kafka.findings import with_stack
 from messaging.kafka.protocol import Address
@@ -98,7 +98,8 @@ class EmptyProvider(dynamic.ResourceProvider):
     """A provider without instance state, so that its pickled form never changes.
 
     By default, create and update both call :meth:`apply`, nothing is replaced, and delete does nothing.
-    A subclass narrows ``olds`` and ``news`` to its own type, as those of :mod:`components.dynamic.inputs`.
+    A subclass narrows ``olds`` and ``news`` to its own type, as those of
+    :mod:`messaging.components.dynamic.inputs`.
     """
 
     serialize_as_secret_always = False

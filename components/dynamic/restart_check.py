@@ -3,9 +3,9 @@
 import os
 from collections import defaultdict
 
-from components.dynamic.gate_nodes import MOVES_FROM, facts_of, nodes_of, own_node
-from components.dynamic.inputs import GateInputs
-from components.dynamic.provider import stack_name
+from messaging.components.dynamic.gate_nodes import MOVES_FROM, facts_of, nodes_of, own_node
+from messaging.components.dynamic.inputs import GateInputs
+from messaging.components.dynamic.provider import stack_name
 from messaging.conventions.naming import REPAIRING
 from messaging.kafka import roll
 from messaging.kafka.node_findings import judge_nodes

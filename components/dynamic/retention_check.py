@@ -6,7 +6,7 @@ It compares with the values in Kafka, because an update also reverts those that 
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
-from components.dynamic.identity import overridable_refusals
+from messaging.components.dynamic.identity import overridable_refusals
 from messaging.kafka import cluster, stored_messages, wanted_topics
 from messaging.kafka.protocol import Address, NodeError
 from messaging.report import retention

@@ -8,8 +8,8 @@ import json
 import os
 from typing import Any
 
-from components.dynamic.container_files import IS_WAITING, ContainerFilesProvider
-from components.dynamic.provider import DynamicResource, notify
+from messaging.components.dynamic.container_files import IS_WAITING, ContainerFilesProvider
+from messaging.components.dynamic.provider import DynamicResource, notify
 from messaging.errors import CommandError
 from messaging.stack import pulumi_cli, state_edits
 

@@ -14,9 +14,10 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from components.dynamic import canary
-from components.dynamic.inputs import ScalingInputs
-from components.dynamic.provider import (
+from messaging.admin.formats import size
+from messaging.components.dynamic import canary
+from messaging.components.dynamic.inputs import ScalingInputs
+from messaging.components.dynamic.provider import (
     DynamicResource,
     EmptyProvider,
     Refusal,
@@ -24,9 +25,8 @@ from components.dynamic.provider import (
     notify,
     show_status,
 )
-from components.dynamic.topics import LOOK_SECONDS
-from messaging.admin.formats import size
-from messaging.engine.docker_engine import DockerEngineError, connected
+from messaging.components.dynamic.topics import LOOK_SECONDS
+from messaging.docker.docker_engine import DockerEngineError, connected
 from messaging.errors import MessagingError
 from messaging.kafka import cluster, observe
 from messaging.kafka.availability import NO_LEADER

@@ -9,11 +9,11 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from components.dynamic.haproxy import packed, reload
-from components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify
-from components.plan.listeners import CLIENTS_FILE
+from messaging.components.dynamic.haproxy import packed, reload
+from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify
+from messaging.components.plan.listeners import CLIENTS_FILE
 from messaging.conventions.naming import GIVEN_EXPIRES
-from messaging.engine.docker_engine import connected, pull_if_missing
+from messaging.docker.docker_engine import connected, pull_if_missing
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login

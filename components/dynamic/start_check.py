@@ -8,9 +8,9 @@ import difflib
 import re
 from collections.abc import Collection, Mapping
 
-from components.dynamic.provider import warn_once
+from messaging.components.dynamic.provider import warn_once
 from messaging.config.broker_settings import refusal
-from messaging.engine.docker_engine import DockerEngineError, connected, has_image, pull_if_missing
+from messaging.docker.docker_engine import DockerEngineError, connected, has_image, pull_if_missing
 from messaging.errors import MessagingError
 from messaging.texts.phrases import phrase, stack_key
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from messaging.conventions.naming import REPAIRING
-from messaging.engine.docker_engine import DockerEngineError, connected
+from messaging.docker.docker_engine import DockerEngineError, connected
 
 KEPT: Final = "kept"
 """A check-only input: groups of containers that the update leaves alone. A change needs one of each group.

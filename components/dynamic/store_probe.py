@@ -9,9 +9,9 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from components.dynamic.haproxy import packed
-from components.plan import service_settings
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.components.dynamic.haproxy import packed
+from messaging.components.plan import service_settings
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.services.settings_file import PORT
 
 if TYPE_CHECKING:

@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from components.dynamic import topics
-from components.dynamic.catalogue import PENDING, REGISTRY_MUST_ANSWER, schema_refusals
-from components.dynamic.existing import ExistingIdentityProvider
-from components.dynamic.identity import overridable_refusals, shrinking_topics
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider
-from components.dynamic.stopped import KEPT
+from messaging.components.dynamic import topics
+from messaging.components.dynamic.catalogue import PENDING, REGISTRY_MUST_ANSWER, schema_refusals
+from messaging.components.dynamic.existing import ExistingIdentityProvider
+from messaging.components.dynamic.identity import overridable_refusals, shrinking_topics
+from messaging.components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider
+from messaging.components.dynamic.stopped import KEPT
 from messaging.texts.phrases import for_stream
 
 KEPT_BROKERS = "keptBrokers"

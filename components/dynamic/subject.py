@@ -1,7 +1,7 @@
 """Subject: a schema in the Schema Registry, with its compatibility level.
 
 The resource owns only the versions that it registered: others' versions are never removed or overwritten.
-:mod:`components.dynamic.catalogue` checks compatibility before anything changes.
+:mod:`messaging.components.dynamic.catalogue` checks compatibility before anything changes.
 """
 
 import json
@@ -11,7 +11,7 @@ from typing import Any
 
 from pulumi.dynamic import DiffResult, ReadResult
 
-from components.dynamic.provider import (
+from messaging.components.dynamic.provider import (
     DynamicResource,
     EmptyProvider,
     Refusal,

@@ -8,9 +8,15 @@ added by hand. The brokers validate the settings.
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
-from components.dynamic import kafka_drift, retention_check, stopped
-from components.dynamic.provider import PREVIEWING, DynamicResource, EmptyProvider, addresses, notify
-from components.dynamic.refreshing import has_refreshed
+from messaging.components.dynamic import kafka_drift, retention_check, stopped
+from messaging.components.dynamic.provider import (
+    PREVIEWING,
+    DynamicResource,
+    EmptyProvider,
+    addresses,
+    notify,
+)
+from messaging.components.dynamic.refreshing import has_refreshed
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.kafka.shrinking import PARTITIONS, REPLICAS, Shrink

@@ -11,11 +11,11 @@ from typing import Any
 
 from pulumi.runtime import rpc
 
-from components.dynamic.catalogue import left_out_refusal, queue_refusal, removal_refusal
-from components.dynamic.provider import entry_files
-from components.moves import platforms
-from components.moves.inventory import PLATFORM_TYPES, Cluster, Inventory, is_part, place_of
-from components.moves.platforms import Platform
+from messaging.components.dynamic.catalogue import left_out_refusal, queue_refusal, removal_refusal
+from messaging.components.dynamic.provider import entry_files
+from messaging.components.moves import platforms
+from messaging.components.moves.inventory import PLATFORM_TYPES, Cluster, Inventory, is_part, place_of
+from messaging.components.moves.platforms import Platform
 from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.kafka_objects import KafkaObject, addresses_in
 from messaging.conventions.urns import Urn

@@ -7,7 +7,7 @@ rename changes one URN, and cannot stop halfway.
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from components.moves.inventory import PLATFORM_TYPES, Cluster, Inventory
+from messaging.components.moves.inventory import PLATFORM_TYPES, Cluster, Inventory
 from messaging.conventions import tokens
 from messaging.conventions.urns import Urn
 from messaging.streams.model import StreamEntry

@@ -12,8 +12,8 @@ from typing import Any
 import grpc
 import pulumi
 
-from components.runtime import monitor
-from components.runtime.monitor import Send, Step
+from messaging.components.runtime import monitor
+from messaging.components.runtime.monitor import Send, Step
 from messaging.conventions.urns import Urn
 
 

@@ -16,16 +16,16 @@ import pulumi
 from pulumi.runtime import rpc
 from pulumi.runtime.proto import alias_pb2
 
-from components.dynamic import provider
-from components.moves import aliases, inventory, platforms, shrinking
-from components.moves.inventory import Cluster, Inventory
-from components.moves.matching import Declared, Match, Matching, is_of_stream
-from components.moves.platforms import Platform
-from components.moves.spare_names import SpareNames
-from components.runtime import deployed
-from components.runtime.monitor import Send
-from components.runtime.registration import Placed, Registration
-from components.runtime.stack_transform import DeclinedError, StackTransform
+from messaging.components.dynamic import provider
+from messaging.components.moves import aliases, inventory, platforms, shrinking
+from messaging.components.moves.inventory import Cluster, Inventory
+from messaging.components.moves.matching import Declared, Match, Matching, is_of_stream
+from messaging.components.moves.platforms import Platform
+from messaging.components.moves.spare_names import SpareNames
+from messaging.components.runtime import deployed
+from messaging.components.runtime.monitor import Send
+from messaging.components.runtime.registration import Placed, Registration
+from messaging.components.runtime.stack_transform import DeclinedError, StackTransform
 from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.kafka_objects import KafkaObject, addresses_in
 from messaging.conventions.urns import Urn

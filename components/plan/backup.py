@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable
 
-from components.plan import health_checks, pages, service_settings
-from components.plan.blueprint import Blueprint
-from components.plan.service import ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan import health_checks, pages, service_settings
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.backup_settings import BackupSettings, StoreAccess
 from messaging.config.hosts import Host
 from messaging.config.settings import Settings

@@ -3,10 +3,10 @@
 import json
 from collections.abc import Iterable
 
-from components.plan import health_checks, service_settings
-from components.plan.blueprint import Blueprint
-from components.plan.service import ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan import health_checks, service_settings
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.rules import FOREVER
 from messaging.config.settings import Settings
 from messaging.conventions import ports

@@ -8,10 +8,16 @@ from pathlib import Path
 
 import yaml
 
-from components.plan import hosts_file, service_logins
-from components.plan.listeners import CLIENTS_FILE, CLIENTS_TRUST_FILE, HEALTH_PORT, SECURE, Listener
-from components.plan.topology import Node, Topology
 from messaging import DATA
+from messaging.components.plan import hosts_file, service_logins
+from messaging.components.plan.listeners import (
+    CLIENTS_FILE,
+    CLIENTS_TRUST_FILE,
+    HEALTH_PORT,
+    SECURE,
+    Listener,
+)
+from messaging.components.plan.topology import Node, Topology
 from messaging.config.broker_settings import DYNAMIC, OFFSETS_RETENTION_MINUTES
 from messaging.config.security import DONE, PLAIN, SCRAM, SWITCH, SWITCHED, Security
 from messaging.config.settings import Settings

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from components.plan import haproxy_config, listeners, load_balancer, schema_registry
-from components.plan.platform import PlatformPlan
+from messaging.components.plan import haproxy_config, listeners, load_balancer, schema_registry
+from messaging.components.plan.platform import PlatformPlan
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.config.security import SCRAM
 from messaging.conventions import ports

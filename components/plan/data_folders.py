@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from messaging.conventions.naming import data_volume
-from messaging.engine.data_folders import Content, FolderFacts
+from messaging.docker.data_folders import Content, FolderFacts
 from messaging.kafka.node_findings import MOUNT_ADVICE
 from messaging.texts.phrases import phrase, stack_key
 

@@ -2,8 +2,8 @@
 
 from dataclasses import replace
 
-from components.plan import services, topology
-from components.plan.platform import PlatformPlan, refuse_undeclared
+from messaging.components.plan import services, topology
+from messaging.components.plan.platform import PlatformPlan, refuse_undeclared
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.config.settings import Settings
 from messaging.errors import MessagingError

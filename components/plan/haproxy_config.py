@@ -12,12 +12,12 @@ import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
-from components.plan import haproxy_teams, listeners, service_logins
-from components.plan.blueprint import Blueprint
-from components.plan.haproxy_teams import TeamLogins
-from components.plan.pages import Page, known_names
-from components.plan.service import ServicePlan
-from components.plan.topology import Node, Topology, is_proxied
+from messaging.components.plan import haproxy_teams, listeners, service_logins
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.haproxy_teams import TeamLogins
+from messaging.components.plan.pages import Page, known_names
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Node, Topology, is_proxied
 from messaging.config.hosts import Host
 from messaging.config.security import DONE, MTLS, PLAIN, Security
 from messaging.config.settings import Settings

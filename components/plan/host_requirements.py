@@ -1,7 +1,8 @@
 """Lists the names, ports, memory, disk and images that a stack needs, and which of them a host lacks.
 
 A claim is the inputs of a preflight resource; in a state, its numbers may have become floats. ``wanted`` is
-the new claim, ``held`` the one in the state. :mod:`components.dynamic.preflight_facts` inspects the host.
+the new claim, ``held`` the one in the state. :mod:`messaging.components.dynamic.preflight_facts` inspects the
+host.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
@@ -9,7 +10,7 @@ from dataclasses import dataclass, field, replace
 from itertools import product
 from typing import Any, NamedTuple
 
-from components.plan.platform import PlatformPlan
+from messaging.components.plan.platform import PlatformPlan
 from messaging.config.hosts import Host
 from messaging.config.keys import LOCAL
 from messaging.conventions import ports as numbers
@@ -22,7 +23,7 @@ from messaging.conventions.naming import (
     Owner,
     data_volume,
 )
-from messaging.engine.stack_engine import EngineMatch, StackEngine, is_given_up, is_remote
+from messaging.docker.stack_engine import EngineMatch, StackEngine, is_given_up, is_remote
 from messaging.texts.phrases import phrase, stack_key
 
 Claim = Mapping[str, Any]
@@ -70,7 +71,7 @@ class HostFacts:
     clock: tuple[float, float] | None = None
     """Lower and upper bound of the seconds by which its clock is ahead of this machine's."""
     can_probe: bool = False
-    """Whether the host has the image that :mod:`components.dynamic.preflight_probe` runs."""
+    """Whether the host has the image that :mod:`messaging.components.dynamic.preflight_probe` runs."""
     unseen: str = ""
     """Why the probe failed."""
     lacks_live_restore: bool = False

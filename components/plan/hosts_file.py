@@ -5,8 +5,8 @@ lists every host for each node, the target first; ports are unique, so a node th
 too. Afterwards it lists only the node's host, because a connection to a lost host waits for a timeout.
 """
 
-from components.plan.blueprint import NAMES_FOLDER
-from components.plan.topology import Node, Topology
+from messaging.components.plan.blueprint import NAMES_FOLDER
+from messaging.components.plan.topology import Node, Topology
 from messaging.config.hosts import Host
 
 

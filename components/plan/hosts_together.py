@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
-from components.plan.host_requirements import Claim
+from messaging.components.plan.host_requirements import Claim
 
 _CLOCK_WARNING_SECONDS = 1
 _CLOCK_FAULT_SECONDS = 30

@@ -1,8 +1,8 @@
 """Plans the container of each Kafka node."""
 
-from components.plan import broker_properties, health_checks, hosts_file, listeners, topology
-from components.plan.blueprint import Blueprint
-from components.plan.topology import Node, Topology
+from messaging.components.plan import broker_properties, health_checks, hosts_file, listeners, topology
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.topology import Node, Topology
 from messaging.config.hosts import is_loopback
 from messaging.config.keys import LOCAL
 from messaging.config.security import DONE

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from components.plan import (
+from messaging.components.plan import (
     backup,
     health_checks,
     login_files,
@@ -15,10 +15,10 @@ from components.plan import (
     schema_registry,
     service_logins,
 )
-from components.plan.blueprint import Blueprint
-from components.plan.pages import Page
-from components.plan.service import JAVA_TLS, ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.pages import Page
+from messaging.components.plan.service import JAVA_TLS, ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.keys import CONSOLE, KAFKA_UI, LOCAL
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings

@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from components.plan import haproxy_config, health_checks, listeners, topology
-from components.plan.blueprint import Blueprint
-from components.plan.pages import Page, has_balancer
-from components.plan.service import ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan import haproxy_config, health_checks, listeners, topology
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.pages import Page, has_balancer
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.hosts import Host
 from messaging.config.security import DONE
 from messaging.config.settings import Settings

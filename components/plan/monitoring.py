@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from http import HTTPStatus
 
-from components.plan import (
+from messaging.components.plan import (
     broker_properties,
     login_files,
     monitoring_files,
@@ -13,11 +13,11 @@ from components.plan import (
     pages,
     service_logins,
 )
-from components.plan.blueprint import Blueprint
-from components.plan.health_checks import http_by_wget, refuses_wget
-from components.plan.pages import Page
-from components.plan.service import ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.health_checks import http_by_wget, refuses_wget
+from messaging.components.plan.pages import Page
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.hosts import Host
 from messaging.config.keys import CONSOLE, LOCAL
 from messaging.config.monitoring_settings import MonitoringSettings

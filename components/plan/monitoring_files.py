@@ -15,7 +15,7 @@ from typing import Any
 import yaml
 
 import messaging
-from components.plan import manual
+from messaging.components.plan import manual
 from messaging.config.keys import ALL, CRITICAL, EMAIL, PAGERDUTY, SLACK, WATCHDOG, WEBHOOK
 from messaging.config.monitoring_settings import MonitoringSettings, Receiver
 from messaging.config.settings import Settings

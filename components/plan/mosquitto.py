@@ -8,10 +8,10 @@ get the limit that the memory allows, and a script reads in the log whose queue 
 from collections.abc import Iterable
 from pathlib import Path
 
-from components.plan import bridge
-from components.plan.blueprint import Blueprint
-from components.plan.service import ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan import bridge
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.settings import Settings
 from messaging.conventions import ports
 from messaging.conventions.naming import MQTT

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from components.plan.host_requirements import claim, ports
-from components.plan.platform import PlatformPlan
+from messaging.components.plan.host_requirements import claim, ports
+from messaging.components.plan.platform import PlatformPlan
 from messaging.config.fields import Fault
 
 

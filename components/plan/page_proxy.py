@@ -9,8 +9,8 @@ Rules in the load balancer would not do: a development platform and an existing 
 
 from dataclasses import replace
 
-from components.plan import health_checks, pages, service_logins
-from components.plan.blueprint import Blueprint
+from messaging.components.plan import health_checks, pages, service_logins
+from messaging.components.plan.blueprint import Blueprint
 from messaging.config.settings import Settings
 from messaging.security import own_users
 

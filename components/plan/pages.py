@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from urllib.parse import urlsplit
 
-from components.plan.listeners import OPERATOR, SECURE
+from messaging.components.plan.listeners import OPERATOR, SECURE
 from messaging.config.hosts import Host, is_loopback
 from messaging.config.security import DONE
 from messaging.config.settings import Settings

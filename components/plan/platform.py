@@ -4,13 +4,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from components.plan import haproxy_config, kafka_cluster, listeners, services, topology
-from components.plan.blueprint import Blueprint
-from components.plan.broker_properties import JMX_HOST
-from components.plan.haproxy_teams import TeamLogins
-from components.plan.pages import Page, are_behind_balancer
-from components.plan.service import ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan import haproxy_config, kafka_cluster, listeners, services, topology
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.broker_properties import JMX_HOST
+from messaging.components.plan.haproxy_teams import TeamLogins
+from messaging.components.plan.pages import Page, are_behind_balancer
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.settings import RegistryAccess, Settings
 from messaging.conventions import ports
 from messaging.conventions.naming import LOAD_BALANCER, SCHEMA_REGISTRY

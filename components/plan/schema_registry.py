@@ -7,11 +7,11 @@ Setting the brokers' delay to 0 instead would make applications' groups rebalanc
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from components.plan import health_checks, load_balancer, page_proxy, pages, service_logins
-from components.plan.blueprint import Blueprint
-from components.plan.pages import Page
-from components.plan.service import JAVA_TLS, ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan import health_checks, load_balancer, page_proxy, pages, service_logins
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.pages import Page
+from messaging.components.plan.service import JAVA_TLS, ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.cluster_settings import round_robin
 from messaging.config.hosts import Host
 from messaging.config.security import SWITCHED

@@ -6,8 +6,8 @@ The load balancer's TLS ports, the stack's outputs, Prometheus' targets and the 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from components.plan.blueprint import Blueprint
-from components.plan.pages import Page
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.pages import Page
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 from messaging.streams.rights import AclRule
 

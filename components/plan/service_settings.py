@@ -7,9 +7,9 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from components.plan import schema_registry, service_logins
-from components.plan.service import JAVA_TLS
-from components.plan.topology import Topology
+from messaging.components.plan import schema_registry, service_logins
+from messaging.components.plan.service import JAVA_TLS
+from messaging.components.plan.topology import Topology
 from messaging.config.hosts import Host
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings

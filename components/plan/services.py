@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 
-from components.plan import (
+from messaging.components.plan import (
     backup,
     bridge,
     canary,
@@ -13,8 +13,8 @@ from components.plan import (
     mosquitto,
     schema_registry,
 )
-from components.plan.service import ServicePlan
-from components.plan.topology import Topology
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.topology import Topology
 from messaging.config.settings import Settings
 from messaging.conventions import naming, service_table
 from messaging.streams.model import StreamEntry

@@ -6,7 +6,7 @@ Every address is known before any container exists, so no container depends on a
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from components.plan import listeners
+from messaging.components.plan import listeners
 from messaging.config.cluster_settings import round_robin
 from messaging.config.hosts import Host, is_loopback
 from messaging.config.keys import PROXY

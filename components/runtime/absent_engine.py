@@ -5,11 +5,11 @@ from contextlib import ExitStack
 
 import pulumi
 
-from components.dynamic.provider import has_stand_in
-from components.runtime.sdk import is_mocked
+from messaging.components.dynamic.provider import has_stand_in
+from messaging.components.runtime.sdk import is_mocked
 from messaging.conventions import tokens
-from messaging.engine import engine_ping
-from messaging.engine.docker_engine import address_of
+from messaging.docker import engine_ping
+from messaging.docker.docker_engine import address_of
 
 _PING_SECONDS = 15
 

@@ -14,8 +14,8 @@ from google.protobuf import json_format
 from pulumi.runtime import rpc, settings
 from pulumi.runtime.proto import resource_pb2
 
-from components.runtime.monitor import once_per_run
-from components.runtime.sdk import is_mocked
+from messaging.components.runtime.monitor import once_per_run
+from messaging.components.runtime.sdk import is_mocked
 from messaging.conventions import tokens
 from messaging.conventions.naming import OUTLINE_FILE
 from messaging.conventions.urns import Urn

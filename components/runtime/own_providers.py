@@ -6,9 +6,9 @@ from typing import Any
 
 import pulumi
 
-from components.runtime import deployed
-from components.runtime.platform_addresses import Brokers, Server, parse
-from components.runtime.registration import Registration
+from messaging.components.runtime import deployed
+from messaging.components.runtime.platform_addresses import Brokers, Server, parse
+from messaging.components.runtime.registration import Registration
 from messaging.conventions import tokens
 from messaging.conventions.urns import Urn
 

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pulumi
 
-from components.runtime import sdk
+from messaging.components.runtime import sdk
 from messaging.conventions.naming import OUTLINE_FILE, RECOVERING
 from messaging.errors import CommandError
 from messaging.stack.project import read_mapping

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from itertools import product
 
-from components.dynamic.provider import stand_ins
-from components.plan import listeners, topology
+from messaging.components.dynamic.provider import stand_ins
+from messaging.components.plan import listeners, topology
 from messaging.config.settings import Settings
 from messaging.conventions import ports
 from messaging.kafka.protocol import Address, NodeError, call, first_accessible

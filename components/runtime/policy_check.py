@@ -20,9 +20,9 @@ from google.protobuf import empty_pb2, json_format
 from pulumi.runtime.proto import analyzer_pb2, analyzer_pb2_grpc
 
 import messaging
-from components.runtime import sdk
-from components.runtime.platform_addresses import Brokers, brokers_of
-from components.runtime.policy_judge import Pack, PolicyJudge
+from messaging.components.runtime import sdk
+from messaging.components.runtime.platform_addresses import Brokers, brokers_of
+from messaging.components.runtime.policy_judge import Pack, PolicyJudge
 from messaging.config.settings import Settings
 from messaging.stack import state_file
 from messaging.texts.documents import load_json
@@ -96,9 +96,8 @@ def _pack_for(project: Path) -> Path:
     with suppress(OSError, ValueError):
         if "guardrails" in read_text(project / "policies" / "__main__.py"):
             return (project / "policies").resolve()
-    package = Path(messaging.__file__).resolve().parent
-    is_installed = (package / "guardrails").is_dir()
-    return package / "project" / "policies" if is_installed else package.parent / "policies"
+    in_checkout = messaging.DATA / "policies"
+    return in_checkout if in_checkout.is_dir() else messaging.DATA / "project" / "policies"
 
 
 def _configured(folder: Path, environment: str, shown: str, *, is_own: bool) -> Pack:

@@ -10,11 +10,11 @@ import pulumi
 from google.protobuf import struct_pb2
 from pulumi.runtime.proto import analyzer_pb2
 
-from components.runtime import deployed
-from components.runtime.own_providers import OwnProviders
-from components.runtime.platform_addresses import Brokers
-from components.runtime.registration import Placed, Registration
-from components.runtime.topic_policies import JudgedTopic, Values, Verdict
+from messaging.components.runtime import deployed
+from messaging.components.runtime.own_providers import OwnProviders
+from messaging.components.runtime.platform_addresses import Brokers
+from messaging.components.runtime.registration import Placed, Registration
+from messaging.components.runtime.topic_policies import JudgedTopic, Values, Verdict
 from messaging.conventions import tokens
 from messaging.conventions.urns import Urn
 

@@ -14,7 +14,7 @@ import pulumi
 from pulumi.runtime import settings
 from pulumi.runtime.stack import wait_for_rpcs
 
-from components.runtime import monitor, sdk
+from messaging.components.runtime import monitor, sdk
 
 BLOCKED_SECONDS = 20
 """A call that blocks the program for this long gets a warning, at the latest after twice that time."""

@@ -8,7 +8,7 @@ from typing import Any
 from google.protobuf import json_format
 from pulumi.runtime import rpc
 
-from components.runtime.deployed import revealed
+from messaging.components.runtime.deployed import revealed
 from messaging.conventions.urns import Urn
 
 _KIND = "4dabf18193072939515e22adb298388d"

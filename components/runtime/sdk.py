@@ -18,7 +18,7 @@ from typing import Any, NoReturn
 import pulumi
 from pulumi.runtime import mocks, resource, settings, stack
 
-from components.runtime import monitor
+from messaging.components.runtime import monitor
 
 ERROR_WAS_SHOWN = 32
 """The exit code that tells Pulumi's language host that the error was already printed."""

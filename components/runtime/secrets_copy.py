@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pulumi
 
-from components.runtime import deployed, sdk
+from messaging.components.runtime import deployed, sdk
 from messaging.conventions import tokens
 from messaging.errors import CommandError
 from messaging.stack import encryption

@@ -12,9 +12,9 @@ from typing import Any
 import pulumi
 from google.protobuf.struct_pb2 import Value
 
-from components.runtime import sdk
-from components.runtime.deployed import revealed
-from components.runtime.registration import Registration, values_of
+from messaging.components.runtime import sdk
+from messaging.components.runtime.deployed import revealed
+from messaging.components.runtime.registration import Registration, values_of
 from messaging.conventions import tokens
 from messaging.conventions.naming import ROLE_LABEL
 from messaging.conventions.urns import Urn

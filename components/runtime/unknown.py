@@ -13,8 +13,8 @@ from typing import Any
 
 import pulumi
 
-from components.dynamic.provider import STAND_IN_NETWORK, STAND_IN_TEXT, has_stand_in, stand_ins
-from components.runtime import sdk
+from messaging.components.dynamic.provider import STAND_IN_NETWORK, STAND_IN_TEXT, has_stand_in, stand_ins
+from messaging.components.runtime import sdk
 from messaging.config.fields import Fault
 from messaging.config.hosts import is_loopback
 from messaging.conventions import tokens

@@ -14,8 +14,8 @@ from google.protobuf import empty_pb2
 from pulumi.runtime import settings
 from pulumi.runtime.proto import resource_pb2
 
-from components.runtime import deployed, monitor
-from components.runtime.monitor import Send, Step
+from messaging.components.runtime import deployed, monitor
+from messaging.components.runtime.monitor import Send, Step
 from messaging.conventions import tokens
 from messaging.conventions.naming import OUTLINE_FILE, WITHOUT_PLATFORM
 from messaging.conventions.urns import Urn

@@ -2,11 +2,11 @@
 
 import pulumi
 
-from components import deployed_changes, deployed_comparison, judges, legacy, recovery
-from components.plan import pages, production_advice
-from components.runtime import passphrase, program_end
-from components.wiring import existing, own_cluster
-from components.wiring.parts import WHOLE_STACK, Parts, Scope
+from messaging.components import deployed_changes, deployed_comparison, judges, legacy, recovery
+from messaging.components.plan import pages, production_advice
+from messaging.components.runtime import passphrase, program_end
+from messaging.components.wiring import existing, own_cluster
+from messaging.components.wiring.parts import WHOLE_STACK, Parts, Scope
 from messaging.config.image_settings import release_warning
 from messaging.config.settings import Settings
 from messaging.conventions import tokens

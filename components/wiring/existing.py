@@ -1,13 +1,13 @@
 """Wires a platform on a Kafka cluster that somebody else runs."""
 
-from components.access import Rights
-from components.docker_hosts import DockerHosts
-from components.event_stream import StreamCatalogue, StreamTarget, make_streams
-from components.existing_cluster import ExistingCluster
-from components.plan import existing_cluster
-from components.services import Foundation, declare_services
-from components.transaction_rights import TransactionRights
-from components.wiring.parts import Parts, Scope, cover_later_streams
+from messaging.components.access import Rights
+from messaging.components.docker_hosts import DockerHosts
+from messaging.components.event_stream import StreamCatalogue, StreamTarget, make_streams
+from messaging.components.existing_cluster import ExistingCluster
+from messaging.components.plan import existing_cluster
+from messaging.components.services import Foundation, declare_services
+from messaging.components.transaction_rights import TransactionRights
+from messaging.components.wiring.parts import Parts, Scope, cover_later_streams
 from messaging.config.existing_cluster import ExistingClusterSettings
 from messaging.config.settings import RegistryAccess, Settings
 from messaging.streams import rights

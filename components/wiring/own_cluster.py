@@ -5,20 +5,20 @@ from typing import TYPE_CHECKING, Any
 
 import pulumi
 
-from components import deployed_changes, deployed_comparison, dns_check, recovery, scaling
-from components.access import Users
-from components.docker_hosts import DockerHosts
-from components.event_stream import StreamCatalogue, StreamTarget, make_streams
-from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
-from components.load_balancer import LoadBalancer
-from components.plan import client, platform, topology
-from components.plan.haproxy_config import Config
-from components.runtime import program_end
-from components.runtime.options import declared_later
-from components.schema_registry import SchemaRegistry
-from components.services import Foundation, declare_services
-from components.transaction_rights import TransactionRights
-from components.wiring.parts import Parts, Scope, cover_later_streams
+from messaging.components import deployed_changes, deployed_comparison, dns_check, recovery, scaling
+from messaging.components.access import Users
+from messaging.components.docker_hosts import DockerHosts
+from messaging.components.event_stream import StreamCatalogue, StreamTarget, make_streams
+from messaging.components.kafka_cluster import KafkaCluster, KafkaClusterArgs
+from messaging.components.load_balancer import LoadBalancer
+from messaging.components.plan import client, platform, topology
+from messaging.components.plan.haproxy_config import Config
+from messaging.components.runtime import program_end
+from messaging.components.runtime.options import declared_later
+from messaging.components.schema_registry import SchemaRegistry
+from messaging.components.services import Foundation, declare_services
+from messaging.components.transaction_rights import TransactionRights
+from messaging.components.wiring.parts import Parts, Scope, cover_later_streams
 from messaging.config.settings import Settings
 from messaging.conventions.naming import CANARY, LOAD_BALANCER, SCHEMA_REGISTRY
 from messaging.streams import overruled, rights
@@ -26,7 +26,7 @@ from messaging.streams.model import Catalogue
 from messaging.texts.phrases import first_few, with_entry_files
 
 if TYPE_CHECKING:
-    from components.certificates import Certificates
+    from messaging.components.certificates import Certificates
 
 
 def declare(settings: Settings, catalogue: Catalogue, scope: Scope) -> Parts:
@@ -75,7 +75,7 @@ class _Wiring:
         self.transactions = TransactionRights.of_own_cluster(settings, self.user_names.values(), self.prefix)
         if security.is_on:
             # Imported here: cryptography is slow to load, and only secured platforms need it.
-            from components.certificates import check_given_certificate
+            from messaging.components.certificates import check_given_certificate
 
             check_given_certificate(self.plan, self.prefix)
             dns_check.check_new_names(self.plan.topology, self.prefix)
@@ -99,7 +99,7 @@ class _Wiring:
         hosts = DockerHosts(f"{prefix}docker", self.plan, self.scope.parent, after_checks)
         if not self.settings.security.is_on:
             return hosts, None
-        from components.certificates import Certificates  # slow to load, as above
+        from messaging.components.certificates import Certificates  # slow to load, as above
 
         return hosts, Certificates(
             f"{prefix}certificates",

@@ -4,21 +4,21 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from components.runtime import program_end
+from messaging.components.runtime import program_end
 from messaging.streams import rights
 
 if TYPE_CHECKING:
     import pulumi
 
-    from components.access import Rights, Users
-    from components.certificates import Certificates
-    from components.docker_hosts import DockerHosts
-    from components.event_stream import StreamTarget
-    from components.existing_cluster import ExistingCluster
-    from components.kafka_cluster import KafkaCluster
-    from components.plan.platform import PlatformPlan
-    from components.team import Team
-    from components.transaction_rights import TransactionRights
+    from messaging.components.access import Rights, Users
+    from messaging.components.certificates import Certificates
+    from messaging.components.docker_hosts import DockerHosts
+    from messaging.components.event_stream import StreamTarget
+    from messaging.components.existing_cluster import ExistingCluster
+    from messaging.components.kafka_cluster import KafkaCluster
+    from messaging.components.plan.platform import PlatformPlan
+    from messaging.components.team import Team
+    from messaging.components.transaction_rights import TransactionRights
     from messaging.config.settings import Settings
     from messaging.streams.model import Catalogue, StreamEntry
 

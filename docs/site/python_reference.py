@@ -7,7 +7,7 @@ from typing import Any
 import griffe
 
 _ROLE = re.compile(r":(?:attr|class|data|exc|func|meth|mod):(?=`)")
-_WITHOUT_HEADING = ("components.stream", "messaging.config.argument_types")
+_WITHOUT_HEADING = ("messaging.components.stream", "messaging.config.argument_types")
 """Modules whose classes stand below a component's heading, where their own docstring would be misplaced."""
 
 

@@ -24,7 +24,7 @@ class Image(NamedTuple):
 def for_script(script: Path, kafka: KafkaPlatform) -> Image:
     """Uses the console's image, which has the client's libraries, or else Python's public image."""
     package = Path(imports.__file__).parent
-    client = imports.needed(["messaging.client"], {"messaging": package}, ["messaging.engine.docker_engine"])
+    client = imports.needed(["messaging.client"], {"messaging": package}, ["messaging.docker.docker_engine"])
     sources = {script.name: script} | {file.relative_to(package.parent).as_posix(): file for file in client}
     files: list[ContainerUploadArgsDict] = [
         {"file": f"/app/{name}", "content": sources[name].read_text("utf-8")} for name in sorted(sources)

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple, Self
 
 from messaging.admin.record import json_line
 from messaging.admin.topics import matches_pattern
-from messaging.avro.logical import DecimalText
 from messaging.errors import CommandError
+from messaging.languages.avro.logical import DecimalText
 
 _DATE = re.compile(r"\d{4}-\d\d-\d\d")
 _CLOCK = re.compile(r"\d\d:\d\d")

@@ -12,8 +12,8 @@ from messaging.errors import CommandError
 from messaging.operations.importing import project_files
 from messaging.operations.importing.topics import choose, find
 from messaging.stack.project import mapping
-from messaging.streams import catalogue
-from messaging.streams.catalogue_keys import OWNER_HINT, OWNER_RULE
+from messaging.streams.catalogue import loading
+from messaging.streams.catalogue.keys import OWNER_HINT, OWNER_RULE
 
 app = typer.Typer(add_completion=False)
 
@@ -87,7 +87,7 @@ def import_(
         note(f"nothing was written: {consent.how_to_act('--write')} to do it")
     else:
         project_files.write(folder, plan, owner)
-        note(f"wrote {len(plan.streams)} streams and {len(plan.topics)} topics to {folder / catalogue.FILE}")
+        note(f"wrote {len(plan.streams)} streams and {len(plan.topics)} topics to {folder / loading.FILE}")
         if plan.streams:
             note(
                 "the streams have no dead letter queues yet. For the next `pulumi up` to create them, remove "

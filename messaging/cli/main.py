@@ -10,7 +10,6 @@ from typing import Annotated, Any, ClassVar
 
 import typer
 
-from host import context
 from messaging.cli.command_groups import (
     BROKERS_HELP,
     CLIENT_CONFIG_HELP,
@@ -24,6 +23,7 @@ from messaging.cli.command_groups import (
 )
 from messaging.cli.context import ClusterOptions, unfinished_recovery
 from messaging.cli.output import Form, note, one_document, options, say
+from messaging.docker import context
 from messaging.errors import CommandError, MessagingError
 
 

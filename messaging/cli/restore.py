@@ -30,7 +30,7 @@ from messaging.cli.interrupts import advice_if_interrupted
 from messaging.cli.restore_options import AcceptLoss, At, KeepOld, SkipDamaged, moment_of, words_of
 from messaging.cli.store_options import Authority, Endpoint, Region, open_store
 from messaging.conventions.naming import BACKUP
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import CommandError, MessagingError
 from messaging.operations.holding import writers_of
 from messaging.operations.recovery import retirement

@@ -6,7 +6,7 @@ import os
 import sys
 from itertools import pairwise
 
-import host  # noqa: F401 - refuses an old Python, which cannot parse the next imports
+import messaging.machine  # noqa: F401 - refuses an old Python, which cannot parse the next imports
 from messaging.errors import MessagingError
 from messaging.stack import platforms, state_file
 

@@ -123,7 +123,7 @@ def create(
     settings = _assignments(config)
     admin = connection.admin_client()
     from messaging.operations import topic_settings  # `topic list` starts sooner without them
-    from messaging.streams.catalogue_names import collisions
+    from messaging.streams.catalogue.names import collisions
 
     # A dry run asks Kafka about each topic alone.
     if pairs := "; ".join(" and ".join(pair) for pair in collisions(names)):

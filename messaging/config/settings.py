@@ -1,7 +1,7 @@
 """Typed settings of one stack, from its configuration, the site file and the environment's defaults.
 
-All faults are reported at once, before any resource exists. ``components.plan`` turns the settings into
-containers.
+All faults are reported at once, before any resource exists. ``messaging.components.plan`` turns the settings
+into containers.
 """
 
 import json

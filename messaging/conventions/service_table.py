@@ -1,7 +1,7 @@
 """The table of services: all containers of a platform other than Kafka's nodes. Pure.
 
 Plan, declaration, start order, endpoints, `health`, drift, restore and the package's build read it.
-:mod:`components.plan.services` adds each entry's planner.
+:mod:`messaging.components.plan.services` adds each entry's planner.
 docs/internals/contributing.md says how to add a service.
 """
 

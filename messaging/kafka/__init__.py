@@ -10,5 +10,6 @@ Two brokers are never down at once, and no acknowledged message is lost:
 4. Pulumi replaces the container and continues with the next node.
 5. After the last one, ``availability`` checks that all nodes are back and serve their partitions.
 
-``components.dynamic.broker_gate`` waits in steps 1 to 3, ``components.dynamic.gate`` in step 5.
+``messaging.components.dynamic.broker_gate`` waits in steps 1 to 3, ``messaging.components.dynamic.gate`` in
+step 5.
 """

@@ -9,8 +9,8 @@ from dataclasses import replace
 from typing import Any
 
 from messaging.conventions.naming import BUILT_FROM_LABEL
-from messaging.engine.data_folders import missing_folder
-from messaging.engine.docker_engine import DockerEngineError, address_of, connected
+from messaging.docker.data_folders import missing_folder
+from messaging.docker.docker_engine import DockerEngineError, address_of, connected
 from messaging.kafka import cluster
 from messaging.kafka.cluster import View
 from messaging.kafka.node_findings import outdated_partitions

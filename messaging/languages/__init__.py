@@ -26,7 +26,7 @@ def of_kind(kind: str) -> Language[Any]:
     """The language with a registry's ``schemaType``; raises a SchemaError or a MissingLibraryError."""
     try:
         if kind == AVRO:
-            from messaging.languages.avro import Avro
+            from messaging.languages.avro.language import Avro
 
             return Avro()
         if kind == PROTOBUF:

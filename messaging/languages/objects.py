@@ -10,11 +10,21 @@ from contextlib import suppress
 from enum import Enum
 from typing import Any
 
-from messaging.avro.encoder import Record
-
 _JSON_SCALARS = (str, int, float, type(None))
 _SAME = object()
 """Stands for the JSON of a value that has no other form in JSON."""
+
+
+class Record(dict[str, Any]):
+    """An Avro record that remembers how it was read, so that it can be written the same way."""
+
+    __slots__ = ("branch", "data")
+
+    def __init__(self, values: Mapping[str, Any], *, branch: str = "", data: bytes = b"") -> None:
+        """`branch` is its type's full name in a union; `data` is the message that it was read from."""
+        super().__init__(values)
+        self.branch = branch
+        self.data = data
 
 
 class Instance:

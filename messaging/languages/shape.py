@@ -9,7 +9,7 @@ from functools import cached_property
 from graphlib import CycleError, TopologicalSorter
 from typing import Any
 
-from messaging.avro import time_limit
+from messaging.languages import time_limit
 
 
 class Kind(Enum):

@@ -14,8 +14,9 @@ from messaging.registry.subject import Subject
 from messaging.stack import Stack, declared
 from messaging.stack.connection import not_deployed
 from messaging.stack.state_file import find_project
-from messaging.streams import catalogue, catalogue_stacks, model
-from messaging.streams.catalogue_keys import ENVIRONMENTS
+from messaging.streams import model
+from messaging.streams.catalogue import loading, stacks
+from messaging.streams.catalogue.keys import ENVIRONMENTS
 from messaging.workspace.stack_files import short_name
 
 _SCHEMAS = "schemas"
@@ -43,7 +44,7 @@ class Contents:
 
 def find(name: str, platform: str, *, is_by_address: bool) -> Contents:
     """Return the contents for the stack with this `name`. They have at least one topic."""
-    if is_by_address and Path(_SCHEMAS, catalogue.FILE).is_file() and not _is_in_project():
+    if is_by_address and Path(_SCHEMAS, loading.FILE).is_file() and not _is_in_project():
         return _of_files(Path.cwd(), name, "")
     stack = Stack(find_project(), name, platform)
     deployed = declared.read(stack.resources)
@@ -55,7 +56,7 @@ def find(name: str, platform: str, *, is_by_address: bool) -> Contents:
         subjects = tuple(map(subject_from_inputs, deployed.subject_inputs))
         return Contents(topics=topics, subjects=subjects, is_deployed=True)
     # On the stack's cluster, the first update would refuse topics that it has not created.
-    if not (is_by_address and (stack.folder / _SCHEMAS / catalogue.FILE).is_file()):
+    if not (is_by_address and (stack.folder / _SCHEMAS / loading.FILE).is_file()):
         raise not_deployed(name)
     return _of_files(stack.folder, short_name(name), str(stack.config.get("environment") or ""))
 
@@ -69,12 +70,12 @@ def _is_in_project() -> bool:
 
 
 def _of_files(project: Path, stack: str, environment: str) -> Contents:
-    whole = catalogue.load(project / _SCHEMAS)
+    whole = loading.load(project / _SCHEMAS)
     environment = environment or whole.stacks.get(stack, stack)
     if environment not in ENVIRONMENTS:
         known = ", ".join(dict.fromkeys((*ENVIRONMENTS, *whole.stacks)))
         raise CommandError(f"the catalogue has no sizes for {environment}. Give --stack one of: {known}")
-    part = catalogue_stacks.for_stack(whole, stack, environment)
+    part = stacks.for_stack(whole, stack, environment)
     if not part.entries:
         raise CommandError(
             f"the catalogue has no stream or topic for the stack {stack}. Name another --stack"

@@ -17,7 +17,7 @@ import docker.errors
 
 from messaging.conventions import holds
 from messaging.conventions.service_table import stream_writers
-from messaging.engine.docker_engine import read_file, write_files
+from messaging.docker.docker_engine import read_file, write_files
 from messaging.errors import CommandError
 from messaging.kafka.findings import command
 from messaging.operations.health import service_pages

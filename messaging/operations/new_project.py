@@ -9,7 +9,8 @@ from pathlib import Path
 import messaging
 from messaging.errors import CommandError
 from messaging.operations import requirement
-from messaging.streams import catalogue, schema_history, stream_docs
+from messaging.streams import schema_history, stream_docs
+from messaging.streams.catalogue import loading
 from messaging.workspace.stack_files import PROJECT_FILE
 
 FILES = Path(messaging.__file__).with_name("project")
@@ -52,7 +53,7 @@ def _copy_template(folder: Path) -> None:
         FILES, folder, ignore=shutil.ignore_patterns("__pycache__", _WORKFLOWS), dirs_exist_ok=True
     )
     shutil.copytree(FILES / _WORKFLOWS, folder / ".github" / _WORKFLOWS, dirs_exist_ok=True)
-    streams = catalogue.load(folder / "schemas")
+    streams = loading.load(folder / "schemas")
     for subject in streams.subjects:
         schema_history.record(folder / "schemas", subject, 1)
     rules = "schemas/streams.schema.json"  # for editors

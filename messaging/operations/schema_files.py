@@ -7,7 +7,8 @@ from pathlib import Path
 from messaging import languages
 from messaging.errors import CommandError
 from messaging.registry.subject import Subject
-from messaging.streams import catalogue, catalogue_warnings, rollbacks, schema_history, stream_docs
+from messaging.streams import rollbacks, schema_history, stream_docs
+from messaging.streams.catalogue import loading, warnings
 from messaging.texts.text import read_text
 
 log = logging.getLogger(__name__)
@@ -21,8 +22,8 @@ class SchemaFiles:
         """Load the catalogue."""
         self._project = project
         self._folder = project / "schemas"
-        self._catalogue = catalogue.load(self._folder)
-        for warning in catalogue_warnings.find(self._catalogue, self._folder, project):
+        self._catalogue = loading.load(self._folder)
+        for warning in warnings.find(self._catalogue, self._folder, project):
             log.warning("%s", warning)
         self.subjects = {subject.name: subject for subject in self._catalogue.subjects}
 

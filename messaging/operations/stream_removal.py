@@ -14,7 +14,9 @@ from typing import Any
 
 from messaging.errors import CommandError
 from messaging.stack.project import mapping, read_mapping, text_in
-from messaging.streams import catalogue, catalogue_files, schema_history, schema_paths, unnamed_files
+from messaging.streams import schema_history
+from messaging.streams.catalogue import files as catalogue_files
+from messaging.streams.catalogue import loading, schema_paths, unnamed_files
 from messaging.texts.documents import read_yaml_with_lines
 
 _PARTS = ("key", "value")
@@ -46,10 +48,10 @@ class Removal:
 
 def plan(folder: Path, names: Collection[str]) -> Removal:
     """Plan the removal, and try it on a copy. A stream's entry may have been removed by hand already."""
-    root = read_mapping(folder / catalogue.FILE)
+    root = read_mapping(folder / loading.FILE)
     sources = catalogue_files.read(folder)
     if sources.faults:
-        catalogue.load(folder)  # raises an error with all faults
+        loading.load(folder)  # raises an error with all faults
     document = sources.document or root
     streams = mapping(document.get("streams"))
     kept = {name: entry for name, entry in streams.items() if name not in names}
@@ -60,7 +62,7 @@ def plan(folder: Path, names: Collection[str]) -> Removal:
         )
     if not kept and not document.get("topics"):
         raise CommandError(
-            f"a catalogue needs a stream or a topic. First add your own to {folder / catalogue.FILE}"
+            f"a catalogue needs a stream or a topic. First add your own to {folder / loading.FILE}"
         )
     used = {
         *_files([*kept.values(), document.get("defaults")]),
@@ -78,8 +80,8 @@ def plan(folder: Path, names: Collection[str]) -> Removal:
         try:
             shutil.copytree(folder, copy, ignore_dangling_symlinks=True)
             removal.apply(copy)
-            catalogue.load(copy)
-        except (catalogue.CatalogueError, OSError) as error:
+            loading.load(copy)
+        except (loading.CatalogueError, OSError) as error:
             raise CommandError(f"nothing was changed. Without {', '.join(names)}, {error}") from None
     return removal
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from messaging import languages
 from messaging.errors import SchemaError
-from messaging.languages.avro import AvroCoder as Schema
+from messaging.languages.avro.language import AvroCoder as Schema
 from messaging.languages.interface import HEADER, Coder, CompileError, MissingLibraryError, WireError, id_of
 from messaging.registry.client import RegisteredSchema, RegistryClient
 from messaging.registry.reading import GoneReferenceError, registered

@@ -8,7 +8,8 @@ from messaging.languages.compatibility import Version
 from messaging.registry.other_level import level_key
 from messaging.registry.subject import Subject
 from messaging.report.preview import Diagnostic
-from messaging.streams import catalogue, rollbacks, schema_history
+from messaging.streams import rollbacks, schema_history
+from messaging.streams.catalogue import loading
 
 
 def findings(before: Path, after: Path) -> Iterator[Diagnostic]:
@@ -29,8 +30,8 @@ def findings(before: Path, after: Path) -> Iterator[Diagnostic]:
 
 def _subjects(folder: Path) -> dict[str, Subject]:
     try:
-        return {subject.name: subject for subject in catalogue.load(folder).subjects}
-    except catalogue.CatalogueError:  # there is no catalogue, or its preview reports the faults
+        return {subject.name: subject for subject in loading.load(folder).subjects}
+    except loading.CatalogueError:  # there is no catalogue, or its preview reports the faults
         return {}
 
 

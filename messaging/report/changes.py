@@ -9,7 +9,7 @@ from typing import Any, Self
 from messaging.conventions import tokens
 from messaging.conventions.kafka_objects import identify
 from messaging.conventions.urns import Urn
-from messaging.engine.engine_ping import STAND_IN
+from messaging.docker.engine_ping import STAND_IN
 from messaging.report import retention
 from messaging.report.preview import (
     CREATE,

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 
 from messaging.backup.store import AwayError, Location, Store
 from messaging.errors import MessagingError
-from messaging.services import backup_settings
+from messaging.services.backup import settings
 
 _SECONDS = 4
 
@@ -21,7 +21,7 @@ _SECONDS = 4
 def check(environment: Mapping[str, str]) -> dict[str, object]:
     """Return the result for the store in the service's settings file."""
     try:
-        location = Location(**backup_settings.read(environment).store)
+        location = Location(**settings.read(environment).store)
         Store.open(location, seconds=_SECONDS).check()
     except MessagingError as error:
         return {"error": str(error), "isAway": isinstance(error, AwayError)}

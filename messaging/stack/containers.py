@@ -14,9 +14,9 @@ from typing import Any
 
 from messaging.conventions import naming
 from messaging.conventions.service_table import SERVICES, Stage
-from messaging.engine import data_folders
-from messaging.engine.docker_engine import DockerEngineError, health
-from messaging.engine.node_files import NodeFiles
+from messaging.docker import data_folders
+from messaging.docker.docker_engine import DockerEngineError, health
+from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka import observe
 from messaging.kafka.cluster import View

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from messaging.conventions import tokens
-from messaging.engine.data_folders import NodeFolder
+from messaging.docker.data_folders import NodeFolder
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Credentials, Login, of_registry
 from messaging.stack.state_file import topic_name

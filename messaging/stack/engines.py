@@ -9,7 +9,7 @@ from typing import Any
 import docker
 import requests
 
-from messaging.engine.docker_engine import DockerEngineError, NoAnswerError, connected
+from messaging.docker.docker_engine import DockerEngineError, NoAnswerError, connected
 from messaging.stack.project import StackFiles, mapping
 from messaging.stack.state import hosts_in
 

@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Any
 
 from messaging import languages
-from messaging.streams import schema_paths
-from messaging.streams.catalogue import CatalogueReader
-from messaging.streams.catalogue_keys import ENVIRONMENTS, STRING_KEY, is_unset
-from messaging.streams.catalogue_names import name_faults
+from messaging.streams.catalogue import schema_paths
+from messaging.streams.catalogue.keys import ENVIRONMENTS, STRING_KEY, is_unset
+from messaging.streams.catalogue.loading import CatalogueReader
+from messaging.streams.catalogue.names import name_faults
 from messaging.streams.model import Catalogue
 from messaging.texts.phrases import for_stream, snake_case
 from messaging.texts.text import read_text, shown

@@ -1,6 +1,6 @@
 """Streams, and the topics and subjects that they become, with all settings. Pure.
 
-:mod:`messaging.streams.catalogue_keys` defines what may be declared, :mod:`messaging.streams.catalogue` reads
+:mod:`messaging.streams.catalogue.keys` defines what may be declared, :mod:`messaging.streams.catalogue` reads
 it, and the components create the topics and subjects.
 """
 

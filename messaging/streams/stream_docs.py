@@ -11,8 +11,8 @@ from urllib.parse import quote
 
 from messaging.config.rules import Key
 from messaging.registry.subject import Subject
-from messaging.streams.catalogue_editor import json_schema
-from messaging.streams.catalogue_keys import CATALOGUE, DEFAULTS, ENVIRONMENTS, SETTINGS
+from messaging.streams.catalogue.editor import json_schema
+from messaging.streams.catalogue.keys import CATALOGUE, DEFAULTS, ENVIRONMENTS, SETTINGS
 from messaging.streams.model import Catalogue, StreamEntry
 from messaging.texts.spellings import DURATION_SECONDS, format_amount
 from messaging.texts.text import visible

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from messaging.errors import MessagingError
 from messaging.streams import model
-from messaging.streams.catalogue_names import collision_message, collisions
+from messaging.streams.catalogue.names import collision_message, collisions
 from messaging.streams.model import StreamEntry, TopicSpec
 from messaging.texts.phrases import (
     entry_file,

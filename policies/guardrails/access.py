@@ -3,8 +3,8 @@
 from collections import defaultdict
 from collections.abc import Iterable
 
-from guardrails.reading import ACL, Findings, Resource, streams
-from guardrails.rule import policy
+from messaging.guardrails.reading import ACL, Findings, Resource, streams
+from messaging.guardrails.rule import policy
 
 _TEAM = "messaging:index:Team"
 _GRANTORS = ("messaging:index:Users", "messaging:index:Rights", "messaging:index:Client")

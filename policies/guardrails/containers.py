@@ -8,8 +8,8 @@ from typing import Any
 
 import yaml
 
-from guardrails.reading import CONTAINER, NETWORK, ROLE, VOLUME, Resource, number
-from guardrails.rule import policy
+from messaging.guardrails.reading import CONTAINER, NETWORK, ROLE, VOLUME, Resource, number
+from messaging.guardrails.rule import policy
 
 _SECONDS = {"h": 3600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
 _NEVER_FAILING = ("|| true", "exit 0")

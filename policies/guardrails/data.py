@@ -4,9 +4,9 @@ from collections.abc import Iterable
 
 from pulumi_policy import PolicyResource
 
-from guardrails.ignoring import unless_deployed
-from guardrails.inheritance import is_left_to_cluster, value_of
-from guardrails.reading import (
+from messaging.guardrails.ignoring import unless_deployed
+from messaging.guardrails.inheritance import is_left_to_cluster, value_of
+from messaging.guardrails.reading import (
     CONTAINER,
     NETWORK,
     ROLE,
@@ -21,7 +21,7 @@ from guardrails.reading import (
     of_type,
     streams,
 )
-from guardrails.rule import policy
+from messaging.guardrails.rule import policy
 
 _QUEUES = {
     "": ".dlq",

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from guardrails.ignoring import unless_deployed
-from guardrails.inheritance import described, is_left_to_cluster, value_of
-from guardrails.reading import (
+from messaging.guardrails.ignoring import unless_deployed
+from messaging.guardrails.inheritance import described, is_left_to_cluster, value_of
+from messaging.guardrails.reading import (
     BROKER_SETTINGS,
     CONTAINER,
     EXISTING_CLUSTER,
@@ -16,7 +16,7 @@ from guardrails.reading import (
     number,
     of_type,
 )
-from guardrails.rule import policy
+from messaging.guardrails.rule import policy
 
 _ISR = "min.insync.replicas"
 _DEFAULT_REPLICAS = "default.replication.factor"

@@ -14,7 +14,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from guardrails.reading import Resource
+from messaging.guardrails.reading import Resource
 
 DEPLOYED = "__deployed"
 """The property in which a program that runs the pack itself passes a topic as its state has it."""

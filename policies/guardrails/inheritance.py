@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from guardrails.reading import (
+from messaging.guardrails.reading import (
     BROKER_SETTINGS,
     CONTAINER,
     EXISTING_CLUSTER,

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from pulumi_policy import Policy
 
-from guardrails.exceptions import MAX_MIB
+from messaging.guardrails.exceptions import MAX_MIB
 
 _FILES = ("dev.json", "prod.json")
 

@@ -4,10 +4,10 @@ from collections.abc import Callable
 
 from pulumi_policy import EnforcementLevel, Policy, StackValidationArgs, StackValidationPolicy
 
-from guardrails import access, containers, data, durability  # noqa: F401 - each brings its policies
-from guardrails.exceptions import Exceptions
-from guardrails.reading import Resource
-from guardrails.rule import RULES, Warnings
+from messaging.guardrails import access, containers, data, durability  # noqa: F401 - each brings its policies
+from messaging.guardrails.exceptions import Exceptions
+from messaging.guardrails.reading import Resource
+from messaging.guardrails.rule import RULES, Warnings
 
 EXCEPTION_RULE = "exceptions-in-force"
 

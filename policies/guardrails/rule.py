@@ -16,9 +16,9 @@ from pulumi_policy import (
     StackValidationPolicy,
 )
 
-from guardrails.exceptions import Exceptions
-from guardrails.ignoring import Tolerated
-from guardrails.reading import KINDS, Resource, by_platform
+from messaging.guardrails.exceptions import Exceptions
+from messaging.guardrails.ignoring import Tolerated
+from messaging.guardrails.reading import KINDS, Resource, by_platform
 
 Warnings = dict[tuple[str, str], str]
 """The tolerated violations, by URN and policy."""

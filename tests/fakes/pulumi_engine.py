@@ -10,7 +10,7 @@ import pulumi
 from google.protobuf import empty_pb2, json_format
 from pulumi.runtime import mocks, rpc, stack
 
-from components.mocks import Mocks
+from messaging.components.mocks import Mocks
 from tests.support.harness import ROOT
 
 if TYPE_CHECKING:

@@ -19,8 +19,8 @@ from google.protobuf import json_format
 from pulumi.runtime import mocks, settings, stack
 from pulumi.runtime.proto import callback_pb2, callback_pb2_grpc, resource_pb2
 
-from components import judges
-from components.runtime import deployed, sdk
+from messaging.components import judges
+from messaging.components.runtime import deployed, sdk
 from tests.fakes.pulumi_engine import STACK_TYPE, PulumiEngine
 
 _CONTENT = {
@@ -80,7 +80,9 @@ class PulumiStack:
             patch.setattr(judges, "is_mocked", lambda: False)
             patch.setattr(deployed, "records", lambda: records)
             patch.setattr(sdk, "is_inline", lambda: True)
-            patch.setattr("components.container.limit_hooks", lambda *_: None)  # hooks need a server
+            patch.setattr(
+                "messaging.components.container.limit_hooks", lambda *_: None
+            )  # hooks need a server
             runner.get_loop().set_exception_handler(lambda *_: None)
             runner.run(self._run(run, program, is_preview=is_preview))
         for item in run.replaced:

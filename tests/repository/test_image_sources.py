@@ -11,8 +11,8 @@ from collections.abc import Iterator
 import pytest
 import yaml
 
-from images.catalogue import IMAGES
 from messaging.config.sources import PINS_FILE
+from messaging.images.catalogue import IMAGES
 from tests.runner.table import ROOT, SHARDS, owners
 
 FOLDERS = ("support", "system")

@@ -1,15 +1,13 @@
 """Names of modules, and the imports of the Node.js client. `lint-imports` checks Python's layers."""
 
 import ast
-import importlib
 import re
+import subprocess
+import sys
 from graphlib import TopologicalSorter
 from pathlib import Path
 
-import pytest
-
 PROJECT = Path(__file__).resolve().parents[2]
-OURS = {"benchmarks", "components", "host", "images", "messaging", "plugins", "policies", "tests"}
 
 
 def imported(path):
@@ -23,14 +21,23 @@ def imported(path):
 def test_no_provider_module_has_the_name_of_a_package_that_it_imports():
     """Run as a script, such a module would import itself."""
     for path in (PROJECT / "components" / "dynamic").glob("*.py"):
-        assert path.stem not in set(imported(path)) - OURS
+        assert path.stem not in set(imported(path))
 
 
-@pytest.mark.parametrize(
-    "name", ["components.plan.listeners", "host.context", "plugins.docker.container_form"]
-)
-def test_installed_name_and_checkout_name_import_the_same_module(name):
-    assert importlib.import_module(f"messaging.{name}") is importlib.import_module(name)
+def run(program, folder):
+    return subprocess.run(
+        [sys.executable, "-c", program], cwd=folder, capture_output=True, text=True, check=False
+    )
+
+
+def test_the_components_are_the_same_classes_under_their_folders_name():
+    program = "import components, messaging.components as ours; assert components.Stream is ours.Stream"
+
+    assert run(program, PROJECT).returncode == 0
+
+
+def test_a_policy_cannot_register_under_the_folders_name_where_no_pack_would_serve_it():
+    assert "import messaging.guardrails" in run("import guardrails.rule", PROJECT / "policies").stderr
 
 
 def test_node_client_has_no_import_cycle():

@@ -7,10 +7,10 @@ import subprocess
 import pytest
 import yaml
 
-from images import downloads
 from messaging import own_image
 from messaging.config.sources import PINS_FILE
 from messaging.conventions.ports import REFUSED_BY_BROWSERS
+from messaging.images import downloads
 from tests.support.harness import PUBLISHED, ROOT
 
 WORKFLOWS = sorted((ROOT / ".github" / "workflows").glob("*.yml"))

@@ -11,7 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PYTHON = """#!/bin/sh
 unset CDPATH
 if [ "$1" = -V ]; then echo "Python 3.15.0"; exit; fi
-if [ "$2" = plugins.cli.stack ]; then exec "$(dirname "$0")/pulumi" stack select --create "$3"; fi
+if [ "$2" = messaging.wrapper.stack ]; then exec "$(dirname "$0")/pulumi" stack select --create "$3"; fi
 echo "$@" >> "{notes}"
 if [ "$2" = venv ]; then
   for last; do :; done
@@ -19,7 +19,7 @@ if [ "$2" = venv ]; then
   cp "$0" "$last/bin/python"
 fi
 here=$(cd "$(dirname "$0")" && pwd -P)
-if [ "$2" = host.locked ]; then
+if [ "$2" = messaging.machine.locked ]; then
   touch "$here/../pip"
   echo "#!$here/python" > "$here/pulumi"
 fi

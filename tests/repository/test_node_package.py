@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from host import packages
+from messaging.machine import packages
 from tests.support import harness
 
 FOLDER = harness.ROOT / "clients" / "node"

@@ -11,10 +11,10 @@ import zipfile
 
 import pytest
 
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.support import harness, package
 
-FOLDERS = ("components", "host", "images", "messaging", "monitoring", "plugins", "policies/guardrails")
+FOLDERS = ("components", "host", "images", "messaging", "monitoring", "policies/guardrails")
 IMPORT = """
 import importlib, pathlib, sys
 root = pathlib.Path(sys.argv[1])
@@ -67,6 +67,14 @@ def test_another_package_named_components_is_not_taken_for_a_checkout(unpacked, 
     run(tmp_path, "import messaging.components.plan.listeners; assert messaging.DATA.name == 'messaging'")
 
 
+def test_the_package_has_the_checkouts_modules_unchanged(unpacked):
+    modules = [file.relative_to(unpacked) for file in unpacked.rglob("*.py")]
+
+    assert [
+        name for name in modules if (unpacked / name).read_bytes() != (harness.ROOT / name).read_bytes()
+    ] == []
+
+
 def test_providers_in_a_checkouts_state_can_be_loaded_in_a_new_project(unpacked):
     state = (harness.ROOT / "tests" / "data" / "released" / "dev.json").read_text()
     providers = set(re.findall(r'"__provider": "([^"]+)"', state))
@@ -82,7 +90,7 @@ def test_wheel_has_every_tracked_source_and_data_file(unpacked):
     packed = {
         file: unpacked / "messaging" / file.removeprefix("messaging/").removeprefix("policies/")
         for file in tracked
-        if (harness.ROOT / file).exists()
+        if (harness.ROOT / file).is_file()
     }
 
     missing = [file for file, place in packed.items() if not place.is_file()]
@@ -125,5 +133,5 @@ def test_new_project_has_a_catalogue_that_passes_schema_check(unpacked, tmp_path
     subprocess.run([messaging, "new", "platform"], check=True, cwd=tmp_path)
 
     subprocess.run([messaging, "schema", "check"], check=True, cwd=tmp_path / "platform")
-    assert "sensor-data" in {stream.name for stream in catalogue.load(tmp_path / "platform/schemas").streams}
+    assert "sensor-data" in {stream.name for stream in loading.load(tmp_path / "platform/schemas").streams}
     assert (tmp_path / "platform" / "schemas" / "streams.schema.json").is_file()

@@ -78,7 +78,8 @@ def test_slow(): ran("slow")
 FILES = {
     ".gitignore": "build\n__pycache__\n.pytest_cache\n",
     "pytest.ini": "[pytest]\naddopts = --disable-plugin-autoload\nmarkers = shard\n",
-    "host/__init__.py": "",
+    "messaging/machine/__init__.py": "",
+    "messaging/__init__.py": "",
     "lock": "",
     "manual.md": "",
     "source.py": "",

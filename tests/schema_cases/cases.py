@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from functools import cache
 from itertools import islice
 
-from messaging.avro import schema
-from messaging.avro.compatibility import incompatibilities
+from messaging.languages.avro import schema
+from messaging.languages.avro.compatibility import incompatibilities
 from tests.schema_cases import binary
 from tests.schema_cases.referee import NEEDS_JAVA, Verdict, verdicts
 from tests.schema_cases.schemas import Drawer

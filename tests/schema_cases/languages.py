@@ -12,7 +12,8 @@ import yaml
 from referencing import Registry
 from referencing.jsonschema import DRAFT7
 
-from messaging.streams import catalogue, schema_history
+from messaging.streams import schema_history
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY
 
 DRAFT = "http://json-schema.org/draft-07/schema#"
@@ -48,13 +49,13 @@ class Case:
     def versions(self, folder, level="BACKWARD"):
         """The catalogue before and after the change; None for the second if it is refused."""
         self.write(folder, self.old, level)
-        old = catalogue.load(folder)
+        old = loading.load(folder)
         for subject in old.subjects:
             schema_history.record(folder, subject, 1)
         self.write(folder, self.new, level)
         try:
-            return old, catalogue.load(folder)
-        except catalogue.CatalogueError as error:
+            return old, loading.load(folder)
+        except loading.CatalogueError as error:
             assert "compatible" in str(error), error  # noqa: PT017 - any other refusal is a fault of the case
             return old, None
 

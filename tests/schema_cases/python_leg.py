@@ -10,9 +10,9 @@ from uuid import UUID
 
 import pytest
 
-from messaging.avro import schema
-from messaging.avro.compatibility import incompatibilities
 from messaging.client.codec import Codec
+from messaging.languages.avro import schema
+from messaging.languages.avro.compatibility import incompatibilities
 from messaging.registry.client import RegisteredSchema
 from tests.schema_cases import binary
 

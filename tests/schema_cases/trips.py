@@ -8,12 +8,12 @@ from pathlib import Path
 
 import pytest
 
-from components.dynamic.catalogue import schema_refusals
-from components.dynamic.subject import SubjectProvider
 from messaging import languages
 from messaging.backup import contents
 from messaging.backup.restore.schemas import SchemaRestore
 from messaging.client.codec import Codec
+from messaging.components.dynamic.catalogue import schema_refusals
+from messaging.components.dynamic.subject import SubjectProvider
 from messaging.registry import changes, wire
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.client import RegistryClient

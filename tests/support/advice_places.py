@@ -7,7 +7,7 @@ from pathlib import Path
 
 from tests.support.commands import CHANGING
 
-PACKAGES = ("components", "host", "messaging", "plugins", "policies")
+PACKAGES = ("components", "messaging", "policies")
 _OURS = "|".join(map(re.escape, CHANGING))
 _COMMAND = re.compile(
     rf"(?:`|^|Run: )messaging (?:{_OURS})(?![\w-])"

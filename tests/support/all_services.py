@@ -3,7 +3,7 @@
 from dataclasses import replace
 from functools import cache
 
-from messaging.streams.catalogue import load
+from messaging.streams.catalogue.loading import load
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 from tests.support.harness import ROOT

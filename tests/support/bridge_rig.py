@@ -14,7 +14,7 @@ import requests
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from components.plan import mosquitto
+from messaging.components.plan import mosquitto
 from tests.support import deleted_topics, devices, harness, site_images
 from tests.support.relay import Relay
 

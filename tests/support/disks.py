@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from components.plan.broker_properties import DATA_FOLDER
+from messaging.components.plan.broker_properties import DATA_FOLDER
 from tests.support import harness
 from tests.support.cluster import UP_SECONDS
 

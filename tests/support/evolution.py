@@ -7,7 +7,7 @@ import json
 from dataclasses import dataclass
 from typing import Any
 
-from messaging.avro.compatibility import CompatibilityRule
+from messaging.languages.avro.compatibility import CompatibilityRule
 
 
 @dataclass(frozen=True)

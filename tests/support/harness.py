@@ -25,9 +25,9 @@ import docker
 import pytest
 import yaml
 
-from host import context
 from messaging.conventions.ports import REFUSED_BY_BROWSERS
-from plugins.provider.resource import AS_OFFICIAL
+from messaging.docker import context
+from messaging.plugins.provider.resource import AS_OFFICIAL
 from tests.support import site_images
 
 if TYPE_CHECKING:

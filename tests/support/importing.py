@@ -16,7 +16,8 @@ from messaging.conventions.naming import THROTTLES
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from messaging.registry.client import RegistryClient
-from messaging.streams import age_limit, catalogue
+from messaging.streams import age_limit
+from messaging.streams.catalogue import loading
 from tests.support import found_cluster, harness
 
 DAYS_90 = str(90 * 86_400_000)
@@ -86,7 +87,7 @@ class _Story:
         assert self.observe() == before, "an import changes nothing in the cluster or the registry"
 
     def edit_and_release(self, chance):
-        document = yaml.safe_load((self.schemas / catalogue.FILE).read_text())
+        document = yaml.safe_load((self.schemas / loading.FILE).read_text())
         released = next(name for name in document["streams"] if self._may_be_released(name))
         self._release(document, released)
         entries = {
@@ -107,7 +108,7 @@ class _Story:
             edited = copy.deepcopy(document)
             for name in names:
                 edited[entries[name][0]][name] = edits[name].entry
-            (self.schemas / catalogue.FILE).write_text(yaml.safe_dump(edited))
+            (self.schemas / loading.FILE).write_text(yaml.safe_dump(edited))
 
         accepted = set(edits)
         while refused := self._refused(write, accepted):
@@ -148,8 +149,8 @@ class _Story:
         """Deploys the edits of these topics; returns those that the catalogue or the update refuses."""
         write(names)
         try:
-            catalogue.load(self.schemas)
-        except catalogue.CatalogueError as error:
+            loading.load(self.schemas)
+        except loading.CatalogueError as error:
             text = str(error)
             place = r": (?:streams|topics)\.{}[. ]"
         else:

@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from host.daemon import Daemon, share_processors
-from messaging.engine.docker_engine import connected, copy_images
+from messaging.docker.daemon import Daemon, share_processors
+from messaging.docker.docker_engine import connected, copy_images
 from tests.support import harness, site_images, ssh
 
 if TYPE_CHECKING:

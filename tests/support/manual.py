@@ -7,9 +7,10 @@ from dataclasses import dataclass
 
 import yaml
 
+from messaging.plugins.cli import find
 from messaging.security import certificates
-from messaging.streams import catalogue, schema_history
-from plugins.cli import find
+from messaging.streams import schema_history
+from messaging.streams.catalogue import loading as catalogue
 from tests.support import harness
 
 NO_ENGINE = "unix:///nowhere/docker.sock"

@@ -32,7 +32,7 @@ def source(folder: Path) -> Path:
         # An image may have a folder `build` of its own.
         return ignored(place, names) - (set() if place == str(harness.ROOT) else {"build"})
 
-    copy = Path(shutil.copytree(harness.ROOT, folder / "source", ignore=left_out))
+    copy = Path(shutil.copytree(harness.ROOT, folder / "source", ignore=left_out, symlinks=True))
     harness.copy_manual(copy)
     return copy
 

@@ -6,12 +6,12 @@ from typing import Any
 
 import yaml
 
-from images import on_public
 from messaging import own_image
 from messaging.config.image_settings import is_confluent_registry
 from messaging.config.keys import LOCAL, REGISTRY
 from messaging.config.sources import PINS_FILE, SITE_FILE
-from messaging.engine.docker_engine import connected, has_image, pull_if_missing
+from messaging.docker.docker_engine import connected, has_image, pull_if_missing
+from messaging.images import on_public
 from tests.runner.table import IMAGE_VARIABLES, ROOT
 
 

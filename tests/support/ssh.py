@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from host import tunnel
+from messaging.docker import tunnel
 from tests.support import sockets
 
 if TYPE_CHECKING:

@@ -183,5 +183,5 @@ def prod() -> Settings:
 @pytest.fixture(autouse=True)
 def _forget_entry_files() -> None:
     """Each test is a program of its own. It imports nothing, because most tests need no Pulumi."""
-    if provider := sys.modules.get("components.dynamic.provider"):
+    if provider := sys.modules.get("messaging.components.dynamic.provider"):
         provider.entry_files.clear()

@@ -2,9 +2,9 @@
 
 import pytest
 
-from messaging.engine import docker_engine, engine_ping
-from plugins.docker.package import DockerPackage
-from plugins.provider.resource import ProviderError
+from messaging.docker import docker_engine, engine_ping
+from messaging.plugins.docker.package import DockerPackage
+from messaging.plugins.provider.resource import ProviderError
 from tests.support.closed_port import CLOSED_ADDRESS
 
 NOWHERE = "unix:///nowhere/docker.sock"

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from components.plan import platform
-from components.plan.blueprint import arguments, built_from
+from messaging.components.plan import platform
+from messaging.components.plan.blueprint import arguments, built_from
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import STACKS
 

@@ -44,7 +44,7 @@ REGISTRY = (
     f"RegistryClient({CLOSED_URL!r})",
 )
 ENGINE = (
-    "from messaging.engine.docker_engine import DockerEngineError, connected",
+    "from messaging.docker.docker_engine import DockerEngineError, connected",
     """try:
         with connected("unix:///nowhere"):
             pass

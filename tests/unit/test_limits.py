@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
-from messaging.avro import schema
 from messaging.backup.archive import archive
 from messaging.config import existing_cluster
 from messaging.config.fields import Fields
 from messaging.errors import MessagingError
+from messaging.languages.avro import schema
 from messaging.messages.produce import input_lines
 from messaging.report import sources
 from messaging.security import client_settings
@@ -136,7 +136,7 @@ def test_a_command_refuses_a_file_past_a_limit(tmp_path, file, kind, command):
 
 
 def test_the_pulumi_command_refuses_its_files_past_a_limit(tmp_path):
-    from plugins.cli.command import set_defaults
+    from messaging.wrapper.command import set_defaults
 
     (tmp_path / "Pulumi.yaml").write_text(PAST_A_LIMIT["depth"])
 

@@ -10,9 +10,9 @@ import yaml
 from typer.main import get_command
 
 import messaging
-from components.plan import manual, platform
-from components.plan.blueprint import arguments
 from messaging.cli.main import app
+from messaging.components.plan import manual, platform
+from messaging.components.plan.blueprint import arguments
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 from tests.support.harness import ROOT

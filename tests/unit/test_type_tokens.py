@@ -11,7 +11,7 @@ import pytest
 from pulumi.dynamic import Resource, ResourceProvider
 from pulumi.dynamic.dynamic import serialize_provider
 
-import components
+from messaging import components
 from messaging.conventions import tokens
 
 COMPONENTS = {
@@ -74,42 +74,42 @@ DYNAMIC_RESOURCES = {
     "TopicCheck": "dynamic/messaging:TopicCheck",
 }
 PROVIDERS = {
-    "components.dynamic.backup_store.BackupStoreProvider",
-    "components.dynamic.saved_secrets.SavedSecretsProvider",
-    "components.dynamic.broker_guard.BrokerGuardProvider",
-    "components.dynamic.broker_gate.BrokerGateProvider",
-    "components.dynamic.canary.CanaryTopicProvider",
-    "components.dynamic.canary.ExistingCanaryTopicProvider",
-    "components.dynamic.cluster_settings.ClusterSettingsProvider",
-    "components.dynamic.catalogue.CatalogueCheckProvider",
-    "components.dynamic.certificates.AuthorityProvider",
-    "components.dynamic.certificates.CertificateProvider",
-    "components.dynamic.engine_guard.EngineGuardProvider",
-    "components.dynamic.existing.ExistingIdentityProvider",
-    "components.dynamic.gate.ClusterReadyProvider",
-    "components.dynamic.haproxy.LoadBalancerConfigProvider",
-    "components.dynamic.healthy.ContainerHealthyProvider",
-    "components.dynamic.host_images.HostImagesProvider",
-    "components.dynamic.host_names.HostNamesProvider",
-    "components.dynamic.identity.ClusterIdentityProvider",
-    "components.dynamic.password.PasswordProvider",
-    "components.dynamic.secret_files.SecretFilesProvider",
-    "components.dynamic.preflight.PreflightProvider",
-    "components.dynamic.log_level.LogLevelProvider",
-    "components.dynamic.container_files.ContainerFilesProvider",
-    "components.dynamic.data_folder.DataFolderProvider",
-    "components.dynamic.kept_volumes.KeptVolumesProvider",
-    "components.dynamic.scaling.BrokerDrainProvider",
-    "components.dynamic.scaling.RebalanceProvider",
-    "components.dynamic.stream_check.StreamCheckProvider",
-    "components.dynamic.subject.SubjectProvider",
-    "components.dynamic.topics.TopicCheckProvider",
+    "messaging.components.dynamic.backup_store.BackupStoreProvider",
+    "messaging.components.dynamic.saved_secrets.SavedSecretsProvider",
+    "messaging.components.dynamic.broker_guard.BrokerGuardProvider",
+    "messaging.components.dynamic.broker_gate.BrokerGateProvider",
+    "messaging.components.dynamic.canary.CanaryTopicProvider",
+    "messaging.components.dynamic.canary.ExistingCanaryTopicProvider",
+    "messaging.components.dynamic.cluster_settings.ClusterSettingsProvider",
+    "messaging.components.dynamic.catalogue.CatalogueCheckProvider",
+    "messaging.components.dynamic.certificates.AuthorityProvider",
+    "messaging.components.dynamic.certificates.CertificateProvider",
+    "messaging.components.dynamic.engine_guard.EngineGuardProvider",
+    "messaging.components.dynamic.existing.ExistingIdentityProvider",
+    "messaging.components.dynamic.gate.ClusterReadyProvider",
+    "messaging.components.dynamic.haproxy.LoadBalancerConfigProvider",
+    "messaging.components.dynamic.healthy.ContainerHealthyProvider",
+    "messaging.components.dynamic.host_images.HostImagesProvider",
+    "messaging.components.dynamic.host_names.HostNamesProvider",
+    "messaging.components.dynamic.identity.ClusterIdentityProvider",
+    "messaging.components.dynamic.password.PasswordProvider",
+    "messaging.components.dynamic.secret_files.SecretFilesProvider",
+    "messaging.components.dynamic.preflight.PreflightProvider",
+    "messaging.components.dynamic.log_level.LogLevelProvider",
+    "messaging.components.dynamic.container_files.ContainerFilesProvider",
+    "messaging.components.dynamic.data_folder.DataFolderProvider",
+    "messaging.components.dynamic.kept_volumes.KeptVolumesProvider",
+    "messaging.components.dynamic.scaling.BrokerDrainProvider",
+    "messaging.components.dynamic.scaling.RebalanceProvider",
+    "messaging.components.dynamic.stream_check.StreamCheckProvider",
+    "messaging.components.dynamic.subject.SubjectProvider",
+    "messaging.components.dynamic.topics.TopicCheckProvider",
 }
 
 
 def classes(base):
     """Yields the subclasses of `base` that the package `components` defines."""
-    for module in pkgutil.walk_packages(components.__path__, "components."):
+    for module in pkgutil.walk_packages(components.__path__, "messaging.components."):
         for _, cls in inspect.getmembers(importlib.import_module(module.name), inspect.isclass):
             if (
                 issubclass(cls, base)

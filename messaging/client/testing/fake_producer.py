@@ -18,7 +18,7 @@ from messaging.client.placement import Placement, Timestamp
 from messaging.client.producer import Producer, _Encoded, _Headers
 from messaging.client.reading import Reading
 from messaging.client.testing.fake_platform import FakeRegistry, FakeTopics
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 
 
 class Sent(NamedTuple):
@@ -54,8 +54,8 @@ class FakeProducer(Producer):
             SettingsError: the catalogue is invalid; the message lists every fault.
         """
         try:
-            self._catalogue = catalogue.load(Path(schemas).absolute())
-        except catalogue.CatalogueError as error:
+            self._catalogue = loading.load(Path(schemas).absolute())
+        except loading.CatalogueError as error:
             raise SettingsError(str(error)) from None
         self.sent: list[Sent] = []
         """The accepted messages, in order."""

@@ -12,8 +12,8 @@ from typing import Any, Self
 
 import jsonschema_rs
 
-from messaging.avro import time_limit
 from messaging.errors import ResolutionError
+from messaging.languages import time_limit
 from messaging.languages.interface import HEADER, JSON, Coder, CompileError, ContentError, WireError
 from messaging.languages.json_schema.document import JsonFile
 from messaging.languages.json_schema.forms import opened

@@ -11,7 +11,7 @@ from typing import Any
 
 import jsonschema_rs
 
-from messaging.avro import time_limit
+from messaging.languages import time_limit
 from messaging.languages.json_schema import patterns
 from messaging.languages.json_schema.document import DRAFT, JsonFile, parts
 

@@ -15,7 +15,7 @@ from uuid import UUID
 
 from messaging.admin import record
 from messaging.errors import ResolutionError
-from messaging.languages.avro import AvroCoder
+from messaging.languages.avro.language import AvroCoder
 from messaging.languages.interface import AVRO, JSON, PROTOBUF
 from messaging.registry.wire import HEADER, Coder, WireError
 

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from messaging.avro.from_json import NamedBranchEncoder
 from messaging.errors import CommandError
-from messaging.languages.avro import AvroCoder
+from messaging.languages.avro.from_json import NamedBranchEncoder
+from messaging.languages.avro.language import AvroCoder
 from messaging.registry.wire import Coder, WireError
 from messaging.streams.devices import times
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from subprocess import CompletedProcess
 
 from messaging.config.sources import SITE_FILE
-from messaging.engine.engine_ping import stand_in
+from messaging.docker.engine_ping import stand_in
 from messaging.errors import CommandError
 from messaging.operations import policy_copy
 from messaging.operations.ci import checkouts

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from messaging.engine.node_files import DATA_FOLDER
+from messaging.docker.node_files import DATA_FOLDER
 from messaging.kafka.data_folder import CLOCK_FILE
 from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.answers import Answers

@@ -11,7 +11,7 @@ from typing import Any
 import docker
 
 from messaging.conventions import naming
-from messaging.engine.node_files import DATA_FOLDER
+from messaging.docker.node_files import DATA_FOLDER
 from messaging.kafka import observe
 from messaging.kafka.roll import NodeContainer, Probe
 from messaging.stack import engines

@@ -6,7 +6,7 @@ from itertools import islice
 from typing import Any
 
 from messaging.conventions.naming import BROKER
-from messaging.engine.node_files import NodeFiles
+from messaging.docker.node_files import NodeFiles
 from messaging.kafka import cluster, data_folder, node_metrics, replica_reads, routes
 from messaging.kafka.data_folder import DataFolder
 from messaging.kafka.node_findings import newest

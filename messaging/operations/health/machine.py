@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Iterator
 
 from messaging.conventions.naming import PROJECT_LABEL
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import MessagingError
 from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.diagnosis import diagnose

@@ -12,14 +12,9 @@ from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.config.rules import FOREVER, RETENTION
 from messaging.conventions.naming import THROTTLES
 from messaging.registry.subject import Subject
-from messaging.streams import age_limit, catalogue
-from messaging.streams.catalogue_keys import (
-    ENVIRONMENTS,
-    INHERITABLE,
-    NO_QUEUE,
-    SETTING_NAMES,
-    STRING_KEY,
-)
+from messaging.streams import age_limit
+from messaging.streams.catalogue import loading
+from messaging.streams.catalogue.keys import ENVIRONMENTS, INHERITABLE, NO_QUEUE, SETTING_NAMES, STRING_KEY
 from messaging.streams.model import topics
 from messaging.texts.spellings import DURATION_SECONDS
 
@@ -91,7 +86,7 @@ def obstacles(topic: FoundTopic, entry: Mapping[str, Any], environment: str) -> 
             "messaging:kafka.without"
         )
     known = {name: value for name, value in settings.items() if name in SETTING_NAMES}
-    described, faults = catalogue.plain_topic(topic.name, {**entry, "settings": known})
+    described, faults = loading.plain_topic(topic.name, {**entry, "settings": known})
     yield from faults
     defaults = ENVIRONMENT_DEFAULTS[environment]
     needed = int(topic.stated.get(_MIN_INSYNC, defaults.min_insync_replicas))

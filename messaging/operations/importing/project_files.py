@@ -12,7 +12,9 @@ from messaging.errors import CommandError, MessagingError
 from messaging.operations.importing import catalogue_text
 from messaging.operations.importing.topics import Import
 from messaging.stack import Stack, project, pulumi_cli
-from messaging.streams import catalogue, catalogue_files, schema_history
+from messaging.streams import schema_history
+from messaging.streams.catalogue import files as catalogue_files
+from messaging.streams.catalogue import loading
 from messaging.streams.model import Catalogue
 from messaging.texts.text import text_of
 from messaging.workspace.stack_files import configuration, file_name, short_name
@@ -24,12 +26,12 @@ _NO_TEXT = re.compile(r"true|false|0|[-1-9]\d*")
 
 def load_catalogue(folder: Path | None) -> Catalogue:
     """Return the project's catalogue; a new project may have none."""
-    if folder and (file := folder / catalogue.FILE).exists():
+    if folder and (file := folder / loading.FILE).exists():
         document = project.read_mapping(file)
         files = catalogue_files.read(folder)
         document = files.document or document
         if document.get("streams") or document.get("topics") or files.faults:
-            return catalogue.load(folder)
+            return loading.load(folder)
     return Catalogue(streams=())
 
 
@@ -53,7 +55,7 @@ def left_out(present: Catalogue, pattern: str, stack: str, environment: str) -> 
 
 def write(folder: Path, plan: Import, owner: str) -> None:
     """Adds entries and files. A copy is changed and loaded first, so that the catalogue stays valid."""
-    file = folder / catalogue.FILE
+    file = folder / loading.FILE
     before = file.read_bytes() if file.exists() else b""
     with TemporaryDirectory() as temporary:
         copy = Path(temporary) / folder.name
@@ -64,7 +66,7 @@ def write(folder: Path, plan: Import, owner: str) -> None:
             for key in entries.keys() & {"streams", "topics"}:
                 entries[key] = {name: {**entry, "defaults": False} for name, entry in entries[key].items()}
         changed = catalogue_text.added(text_of(before), entries)
-        (copy / catalogue.FILE).write_bytes(changed.encode())
+        (copy / loading.FILE).write_bytes(changed.encode())
         for subject in (*plan.shared, *plan.subjects):
             (copy / subject.file).parent.mkdir(parents=True, exist_ok=True)
             text = subject.language.shown(subject.schema.source).rstrip()
@@ -73,11 +75,11 @@ def write(folder: Path, plan: Import, owner: str) -> None:
             if subject.name not in plan.pins and not schema_history.is_recorded(subject, recorded):
                 schema_history.record(copy, subject, len(recorded) + 1)
         try:
-            catalogue.load(copy)
+            loading.load(copy)
         except MessagingError as error:
             raise CommandError(f"nothing was written, because it would not load again: {error}") from None
         for path in sorted(copy.rglob("*")):
-            if (name := path.relative_to(copy)) not in old and path.is_file() and path.name != catalogue.FILE:
+            if (name := path.relative_to(copy)) not in old and path.is_file() and path.name != loading.FILE:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 with (folder / name).open("xb") as new:
                     new.write(path.read_bytes())

@@ -13,7 +13,7 @@ from messaging.registry.check import is_version
 from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
 from messaging.registry.reading import message_of
 from messaging.registry.subject import Pin, Subject
-from messaging.streams import schema_paths
+from messaging.streams.catalogue import schema_paths
 from messaging.streams.model import Catalogue
 
 _AT_ONCE = 8

@@ -27,8 +27,8 @@ from messaging.operations.importing.messages import newest_records, plain_remark
 from messaging.operations.importing.schemas import FoundSchemas, UnfitError
 from messaging.registry.client import RegistryClient
 from messaging.registry.subject import Pin, Subject
-from messaging.streams.catalogue_keys import INHERITABLE, SETTING_NAMES
-from messaging.streams.catalogue_names import collisions
+from messaging.streams.catalogue.keys import INHERITABLE, SETTING_NAMES
+from messaging.streams.catalogue.names import collisions
 from messaging.streams.dead_letters import stream_of
 from messaging.streams.model import Catalogue
 

@@ -8,11 +8,11 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from host import context
-from host.errors import HostError
-from host.tunnel import Tunnel
 from messaging.admin import formats
-from messaging.engine.stack_engine import is_remote
+from messaging.docker import context
+from messaging.docker.errors import HostError
+from messaging.docker.stack_engine import is_remote
+from messaging.docker.tunnel import Tunnel
 from messaging.stack.engines import DockerEngine
 
 Folders = Mapping[str, Sequence[str]]

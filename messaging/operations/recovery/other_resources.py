@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from messaging.conventions import tokens
 from messaging.conventions.urns import Urn
-from messaging.engine.data_folders import find_volume
+from messaging.docker.data_folders import find_volume
 from messaging.errors import CommandError
 from messaging.operations.recovery.own_program import Program, deploy_first, users_resources
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from messaging.conventions import tokens
 from messaging.conventions.naming import WITHOUT_PLATFORM
 from messaging.conventions.urns import Urn
-from messaging.engine.stack_engine import LOST
+from messaging.docker.stack_engine import LOST
 from messaging.errors import CommandError
 from messaging.operations.recovery import rehearsal
 from messaging.report.preview import CREATE, DELETE, REPLACE, UPDATE, Step

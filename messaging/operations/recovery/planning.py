@@ -12,7 +12,7 @@ from messaging.backup.restore import points
 from messaging.backup.store import Point, Store, restores
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.conventions import cluster_ids, history
-from messaging.engine.stack_engine import is_remote
+from messaging.docker.stack_engine import is_remote
 from messaging.errors import CommandError
 from messaging.operations.recovery import (
     addresses,
@@ -32,7 +32,8 @@ from messaging.stack import state as states
 from messaging.stack.containers import StackContainers
 from messaging.stack.project import mapping
 from messaging.stack.recovery import Recovery, RecoveryOptions
-from messaging.streams import catalogue, catalogue_stacks, model
+from messaging.streams import model
+from messaging.streams.catalogue import loading, stacks
 from messaging.workspace.stack_files import short_name
 
 
@@ -136,10 +137,10 @@ def _partitions(stack: Stack) -> tuple[Mapping[str, int], str]:
     environment = str(stack.config.get("environment"))
     if environment not in ENVIRONMENT_DEFAULTS:
         return {}, ""  # the preview names that fault
-    whole = catalogue.load(stack.folder / "schemas")
+    whole = loading.load(stack.folder / "schemas")
     return {
         topic.name: topic.partitions
-        for entry in catalogue_stacks.for_stack(whole, short_name(stack.name), environment).entries
+        for entry in stacks.for_stack(whole, short_name(stack.name), environment).entries
         for topic in model.topics(entry, environment, min_insync_replicas=1, replication_factor=1)
     }, "the catalogue"
 

@@ -9,7 +9,7 @@ from itertools import pairwise
 
 from messaging.backup.store import Store
 from messaging.conventions.naming import is_node_volume
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError

@@ -7,7 +7,7 @@ leader. A copy has the size of the batch that it replaces, so no index changes a
 import hashlib
 from collections.abc import Callable, Iterable
 
-from messaging.engine.node_files import NodeFiles
+from messaging.docker.node_files import NodeFiles
 from messaging.kafka import segments
 
 _COPY_FILE = "messaging-batch"

@@ -3,7 +3,7 @@
 import logging
 from collections.abc import Iterable, Sequence
 
-from messaging.engine.node_files import NodeFiles
+from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka import data_folder, segments, stored_files
 from messaging.kafka.stored_files import IDENTITY_FILE, INDEXES, METADATA_FOLDER, TOPIC_ID_FILE

@@ -13,7 +13,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from functools import cache
 
-from messaging.engine.node_files import NodeFiles
+from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka import salvage, segments
 from messaging.kafka.data_folder import HELD_FILE, HeldSegment

@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from contextlib import suppress
 
-from messaging.engine.data_folders import Content
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.docker.data_folders import Content
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.stack.containers import StackContainers
 from messaging.stack.state import DockerObject, StackState
 

@@ -3,8 +3,8 @@
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
 
-from messaging.engine import stack_engine
-from messaging.engine.stack_engine import EngineMatch, StackEngine
+from messaging.docker import stack_engine
+from messaging.docker.stack_engine import EngineMatch, StackEngine
 from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER

@@ -6,7 +6,7 @@ A container keeps the file system that was at a path when it started, even if a 
 from collections.abc import Collection, Iterable
 
 from messaging.conventions.naming import MEASURED_FOLDER, MONITORING, data_volume
-from messaging.engine.data_folders import missing_folder
+from messaging.docker.data_folders import missing_folder
 from messaging.stack.containers import StackContainers
 from messaging.stack.state import DockerObject
 

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from functools import partial
 
 from messaging.admin import formats
-from messaging.engine.node_files import NodeFiles
+from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka import cluster, replica_reads, segments, stored_files
 from messaging.kafka.availability import NO_BROKER, Partition

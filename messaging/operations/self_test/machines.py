@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 
 import docker
 
-from messaging.engine.node_files import DATA_FOLDER
+from messaging.docker.node_files import DATA_FOLDER
 from messaging.errors import CommandError
 from messaging.kafka import routes
 from messaging.operations.health import hosts

@@ -7,7 +7,7 @@ from itertools import islice, product
 from typing import Any, NamedTuple, Self
 from zoneinfo import ZoneInfo
 
-from messaging.avro import time_limit
+from messaging.languages import time_limit
 from messaging.languages.interface import Coder, TooLargeError, WireError
 from messaging.languages.shape import remove_unknown
 from messaging.streams.dead_letters import MQTT_TOPIC_HEADER, DeadLetterClass, queue_name

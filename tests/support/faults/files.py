@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from components.plan.broker_properties import DATA_FOLDER
+from messaging.components.plan.broker_properties import DATA_FOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -22,8 +22,8 @@ from messaging.backup.store import StoreError
 from messaging.backup.store.objects import Objects
 from messaging.messages.replay.ledger import Ledger
 from messaging.registry.client import RegistryClient
-from messaging.services import backup_settings
-from messaging.services.backup import BackupProgram
+from messaging.services.backup import settings
+from messaging.services.backup.service import BackupProgram
 from messaging.services.settings_file import VARIABLE
 from messaging.streams.dead_letters import queue_names
 from tests.support import harness
@@ -326,7 +326,7 @@ def service(site, tmp_path_factory, monkeypatch):
         file = tmp_path_factory.mktemp("service") / "settings.json"
         store = {"to": site.store.location.to}
         file.write_text(json.dumps({"kafka": site.servers, "store": store, "keepSeconds": keep}))
-        started = BackupProgram(backup_settings.read({VARIABLE: str(file)}))
+        started = BackupProgram(settings.read({VARIABLE: str(file)}))
         started._rounds = site.start()
         return started
 

@@ -14,11 +14,11 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from components.plan.broker_properties import DATA_FOLDER
 from messaging.admin.alter import groups
 from messaging.backup import quotas
 from messaging.backup.log.reader import LogReader, watermarks
 from messaging.backup.store import Location, Store, expire
+from messaging.components.plan.broker_properties import DATA_FOLDER
 from messaging.kafka.protocol import CLIENT_ID
 from tests.support import backends, harness
 from tests.support.backup_service import BackupService, in_bucket

@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from messaging.admin import formats
-from messaging.engine.docker_engine import address_of
+from messaging.docker.docker_engine import address_of
 from tests.support import applications, backends, harness, programs
 from tests.support.recovery_site import bucket, killed_at, store_at
 

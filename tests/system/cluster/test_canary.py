@@ -13,8 +13,8 @@ import requests
 import yaml
 from confluent_kafka.admin import AclBinding, AdminClient, NewTopic
 
-from components.dynamic.canary import ExistingCanaryTopicProvider
-from components.dynamic.existing import login_inputs
+from messaging.components.dynamic.canary import ExistingCanaryTopicProvider
+from messaging.components.dynamic.existing import login_inputs
 from messaging.conventions.naming import CANARY_TOPIC
 from messaging.kafka import canary_topic
 from messaging.security import client_settings

@@ -5,12 +5,12 @@ import uuid
 import docker
 import pytest
 
-from components.dynamic import preflight_facts, preflight_folders
-from components.dynamic.data_folder import DataFolderProvider
-from components.dynamic.provider import Refusal
+from messaging.components.dynamic import preflight_facts, preflight_folders
+from messaging.components.dynamic.data_folder import DataFolderProvider
+from messaging.components.dynamic.provider import Refusal
 from messaging.conventions.naming import DATA, Owner
-from messaging.engine import data_folders
-from messaging.engine.docker_engine import DockerEngineError, pull_if_missing
+from messaging.docker import data_folders
+from messaging.docker.docker_engine import DockerEngineError, pull_if_missing
 from tests.support import disks, harness, site_images
 
 pytestmark = harness.needs("mount", "mkfs.ext4", root=True)

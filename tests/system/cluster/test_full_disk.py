@@ -9,7 +9,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from components.plan import broker_properties, kafka_cluster, topology
+from messaging.components.plan import broker_properties, kafka_cluster, topology
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from tests.support import default_settings, disks, harness, site_images

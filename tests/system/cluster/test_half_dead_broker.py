@@ -5,7 +5,7 @@ from contextlib import ExitStack
 import pytest
 from confluent_kafka import Producer
 
-from components.plan.listeners import INTERNAL_PORT
+from messaging.components.plan.listeners import INTERNAL_PORT
 from messaging.kafka import cluster as kafka
 from tests.support import cluster, harness
 from tests.support.faults import clock, network

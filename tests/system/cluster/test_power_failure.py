@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from components.dynamic.haproxy import packed
-from components.plan.monitoring_files import KAFKA_TARGETS
-from messaging.engine.docker_engine import connected, read_file, write_files
+from messaging.components.dynamic.haproxy import packed
+from messaging.components.plan.monitoring_files import KAFKA_TARGETS
+from messaging.docker.docker_engine import connected, read_file, write_files
 from tests.support import cluster, disks, harness, machines, site_images
 from tests.support.cluster import BROKERS, assert_nothing_lost, bootstrap, wait_until_healthy
 from tests.support.traffic import Traffic

@@ -15,7 +15,7 @@ import pytest
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 
-from messaging.engine.node_files import DATA_FOLDER
+from messaging.docker.node_files import DATA_FOLDER
 from messaging.operations.self_test.scratch_topic import PREFIX
 from tests.support import cluster, harness
 from tests.support.course import build_node_client

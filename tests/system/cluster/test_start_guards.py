@@ -2,7 +2,7 @@
 
 import pytest
 
-from messaging.engine.node_files import NodeFiles
+from messaging.docker.node_files import NodeFiles
 from messaging.kafka.data_folder import CLOCK_FILE
 from tests.support import harness
 from tests.support.findings import cure, wait_for_finding, wait_until_healthy

@@ -12,7 +12,7 @@ import pytest
 import requests
 from confluent_kafka import Producer
 
-from components.plan.page_proxy import SERVER_PORT
+from messaging.components.plan.page_proxy import SERVER_PORT
 from tests.support import harness, site_images
 from tests.support.http_server import serving
 

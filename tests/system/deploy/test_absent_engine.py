@@ -1,11 +1,11 @@
 """Runs that do not need a Docker engine succeed while it is down, and keep its address in the state."""
 
-from host import context
+from messaging.docker import context
 from tests.support import harness
 
 PROGRAM = """
 import pulumi, pulumi_docker
-from components.runtime import absent_engine
+from messaging.components.runtime import absent_engine
 options = pulumi.ResourceOptions(transformations=absent_engine.transformations({engine!r}))
 provider = pulumi_docker.Provider("provider", host={engine!r}, opts=options)
 pulumi_docker.Volume("volume", name={name!r}, opts=pulumi.ResourceOptions(provider=provider))

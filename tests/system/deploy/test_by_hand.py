@@ -15,8 +15,8 @@ PROGRAM = """
 import pulumi
 import pulumi_kafka as kafka
 
-from components.dynamic.provider import PREVIEWING
-from components.dynamic.topics import TopicCheck
+from messaging.components.dynamic.provider import PREVIEWING
+from messaging.components.dynamic.topics import TopicCheck
 
 config = pulumi.Config()
 asked = {"clusterId": "", "nodes": [{"id": 1, "host": "localhost", "port": config.require_int("port")}]}

@@ -5,7 +5,7 @@ import uuid
 import pytest
 
 from messaging.conventions.naming import SCHEMA_REGISTRY
-from messaging.engine.docker_engine import health
+from messaging.docker.docker_engine import health
 from messaging.kafka.roll import NodeContainer, Probe
 from messaging.operations.health import hosts
 from tests.support import harness

@@ -9,13 +9,13 @@ from contextlib import ExitStack
 
 import pytest
 
-from components.dynamic import preflight_facts
-from images import daemon, debian
-from images.build import CACHE
-from images.catalogue import IMAGES
-from images.steps import Log
 from messaging import own_image
-from messaging.engine.docker_engine import DockerEngineError, connected, pull_if_missing
+from messaging.components.dynamic import preflight_facts
+from messaging.docker.docker_engine import DockerEngineError, connected, pull_if_missing
+from messaging.images import daemon, debian
+from messaging.images.build import CACHE
+from messaging.images.catalogue import IMAGES
+from messaging.images.steps import Log
 from tests.support import harness
 from tests.support.site_images import images_in_use
 

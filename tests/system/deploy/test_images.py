@@ -56,7 +56,7 @@ MAVEN_SETTINGS = """\
 MAVEN = """\
 from pathlib import Path
 from types import SimpleNamespace
-from images import downloads, steps
+from messaging.images import downloads, steps
 here = Path("maven-trial").resolve()
 downloads.lock(SimpleNamespace(folder=here, version="1"), steps.Log(here / "log"))
 """
@@ -116,7 +116,9 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     folder = tmp_path_factory.mktemp("inspected")
     checkout = folder / "project"
     for name in ("images", "messaging"):
-        shutil.copytree(harness.ROOT / name, checkout / name, ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copytree(
+            harness.ROOT / name, checkout / name, ignore=shutil.ignore_patterns("__pycache__"), symlinks=True
+        )
     shutil.copy(harness.ROOT / "requirements.lock", checkout)
     for path in (checkout, *checkout.rglob("*")):
         path.chmod(path.stat().st_mode & ~0o027)

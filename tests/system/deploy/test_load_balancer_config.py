@@ -2,9 +2,9 @@
 
 import pytest
 
-from components.dynamic.haproxy import LoadBalancerConfigProvider, packed
-from components.dynamic.provider import Refusal
-from components.plan.haproxy_config import FILE, FOLDER, START_COMMAND
+from messaging.components.dynamic.haproxy import LoadBalancerConfigProvider, packed
+from messaging.components.dynamic.provider import Refusal
+from messaging.components.plan.haproxy_config import FILE, FOLDER, START_COMMAND
 from tests.support import harness, site_images
 
 VALID = """\

@@ -17,10 +17,10 @@ from messaging.conventions import tokens
 from messaging.kafka import wanted_topics
 from messaging.kafka.cluster import clients_with_quota
 from messaging.kafka.protocol import Address, call
+from messaging.plugins.kafka.package import KafkaPackage
+from messaging.plugins.provider.resource import ProviderError
 from messaging.security.credentials import Credentials, PasswordAccount
 from messaging.stack import declared
-from plugins.kafka.package import KafkaPackage
-from plugins.provider.resource import ProviderError
 from tests.support import foreign_cluster, harness, programs
 from tests.support.foreign_cluster import PASSWORD, USER
 

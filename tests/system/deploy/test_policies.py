@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from messaging.operations.importing.entries import FoundTopic, stream_entry, topic_entry
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.support import manual
 
 DEFAULTS = {
@@ -35,9 +35,7 @@ def project(tmp_path_factory):
         [example for example in manual.examples() if not example.is_existing and not example.is_remote],
     )
     schemas = workspace.root / "schemas"
-    value = next(
-        subject for subject in catalogue.load(schemas).subjects if subject.name == "door-events-value"
-    )
+    value = next(subject for subject in loading.load(schemas).subjects if subject.name == "door-events-value")
     stream = stream_entry(imported(), None, value)
     entries = {
         "topics": {

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.engine import engine_ping
+from messaging.docker import engine_ping
 from tests.support import harness, manual
 
 pytestmark = harness.needs("git", "make")

@@ -13,7 +13,7 @@ DAY = 24 * contract.HOUR
 LIMIT = "message.timestamp.before.max.ms"
 WHY = {"reason": "Nobody needs them.", "approvedBy": "the tests"}
 PROGRAM = """
-from components import KafkaPlatform, Stream
+from messaging.components import KafkaPlatform, Stream
 
 overrides = dict.fromkeys({confirmed!r}, {{"reason": "Nobody needs them.", "approved_by": "the tests"}})
 place = {{"instance": {instance!r}, "port_offset": {offset}}}

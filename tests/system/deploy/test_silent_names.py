@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from components.dynamic.haproxy import LoadBalancerConfigProvider
-from components.plan import haproxy_config, platform
+from messaging.components.dynamic.haproxy import LoadBalancerConfigProvider
+from messaging.components.plan import haproxy_config, platform
 from messaging.conventions import ports
 from messaging.streams.model import Catalogue
 from tests.support import default_settings, harness, site_images

@@ -9,9 +9,9 @@ from types import SimpleNamespace
 import pytest
 
 from messaging import waiting
+from messaging.plugins.cli import find
 from messaging.stack import pulumi_cli
 from messaging.stack.state import LockedError, refuse_locked
-from plugins.cli import find
 from tests.support import harness
 
 SECTION = "docs/runbooks.md#failed-to-load-checkpoint"

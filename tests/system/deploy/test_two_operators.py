@@ -22,8 +22,8 @@ import pytest
 import yaml
 from confluent_kafka.admin import AdminClient
 
-from host.daemon import Daemon
-from plugins.cli import find
+from messaging.docker.daemon import Daemon
+from messaging.plugins.cli import find
 from tests.runner import needs
 from tests.support import backends, cluster, harness
 

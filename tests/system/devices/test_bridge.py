@@ -242,7 +242,7 @@ def test_the_bridge_accepts_a_new_field_as_soon_as_it_is_deployed(bridged):
 
 
 PROGRAM = """
-from components import KafkaPlatform, Stream
+from messaging.components import KafkaPlatform, Stream
 
 kafka = KafkaPlatform("kafka", environment="dev", instance={instance!r}, port_offset={offset}, **{more!r})
 meter = 'syntax = "proto3"; message Meter {{ uint64 meter_id = 1; double kwh = 2; }}'

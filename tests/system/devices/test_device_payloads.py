@@ -22,7 +22,7 @@ STREAMS = {
     "latest": {"mqtt": {"topic": "latest/+"}, "cleanup": "compact", "key": "id.avsc"},
 }
 PROGRAM = """
-from components import KafkaPlatform, Stream
+from messaging.components import KafkaPlatform, Stream
 
 kafka = KafkaPlatform("kafka", environment="dev", instance={instance!r}, port_offset={offset}, **{more!r})
 meter = 'syntax = "proto3"; message Meter {{ string id = 1; int32 watts = 2; {field} }}'

@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from messaging.registry.client import RegistryClient, SchemaReference
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from messaging.streams.topics import TopicConstraints, plan
 from tests.support import found_cluster, harness, importing, readings, seeds
 
@@ -78,7 +78,7 @@ def test_importing_300_topics_writes_matching_entries_and_changes_nothing_in_kaf
     platform, brokers, registry, tmp_path
 ):
     (tmp_path / "schemas").mkdir()
-    file = tmp_path / "schemas" / catalogue.FILE
+    file = tmp_path / "schemas" / loading.FILE
     file.write_text(WRITTEN)
     (tmp_path / "Pulumi.yaml").write_text("name: shop\nruntime: python\n")
     json_topic = next(iter(TOPICS))
@@ -102,7 +102,7 @@ def test_importing_300_topics_writes_matching_entries_and_changes_nothing_in_kaf
     assert "newest message" in remarks[json_topic]
     assert "segment.ms is 1500" in remarks[STRANGE]
     assert "deadLetters.queues" in remarks[QUEUE]
-    imported = catalogue.load(tmp_path / "schemas")
+    imported = loading.load(tmp_path / "schemas")
     assert {entry.name for entry in imported.entries} == TOPICS.keys()
     assert {stream.name for stream in imported.streams} == {name for name in TOPICS if "_" not in name}
     assert [shared.name for shared in imported.types] == [GEO]

@@ -28,7 +28,7 @@ next_door ip address add 10.78.0.2/24 dev eth0; next_door ip link set eth0 up
 next_door ip route add default via 10.78.0.1
 next_door sysctl -qw net.ipv4.conf.eth0.route_localnet=1
 
-engine() { "$python" -m host docker "$1" --data-root "$folder/data" >&2; }
+engine() { "$python" -m messaging.machine docker "$1" --data-root "$folder/data" >&2; }
 engine start; trap 'docker rm -f server >&2; engine stop' EXIT
 
 # An image without files: the container runs this machine's Python.

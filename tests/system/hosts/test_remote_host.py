@@ -7,7 +7,7 @@ from pathlib import Path
 import docker
 import pytest
 
-from host.tunnel import Tunnel
+from messaging.docker.tunnel import Tunnel
 from messaging.operations.recovery import disks
 from messaging.stack.engines import DockerEngine
 from tests.support import harness, machines, site_images

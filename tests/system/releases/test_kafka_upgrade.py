@@ -6,7 +6,7 @@ Takes Docker, a clone with its history, Maven and twenty minutes.
 import pytest
 import yaml
 
-from images.catalogue import IMAGES
+from messaging.images.catalogue import IMAGES
 from messaging.kafka.cluster import METADATA_VERSION, features
 from messaging.kafka.release import kafka_release
 from tests.support import cluster

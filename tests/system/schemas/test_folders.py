@@ -14,7 +14,7 @@ from messaging.client import InvalidMessage, Producer
 from messaging.client.codec import Codec
 from messaging.operations.importing.schemas import FoundSchemas
 from messaging.registry.client import RegistryClient
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from messaging.streams.model import Catalogue
 from tests.schema_cases.folders import CASES, FOLDER
 from tests.support import harness
@@ -27,11 +27,11 @@ pytestmark = harness.needs("node", "npm")
 @pytest.fixture(scope="module")
 def deployed(made):
     folder = made.root / "schemas"
-    document = yaml.safe_load((folder / catalogue.FILE).read_text())
+    document = yaml.safe_load((folder / loading.FILE).read_text())
     shutil.copytree(FOLDER, folder, dirs_exist_ok=True)
-    for key, entries in yaml.safe_load((FOLDER / catalogue.FILE).read_text()).items():
+    for key, entries in yaml.safe_load((FOLDER / loading.FILE).read_text()).items():
         document[key] = document.get(key, {}) | entries
-    (folder / catalogue.FILE).write_text(yaml.safe_dump(document))
+    (folder / loading.FILE).write_text(yaml.safe_dump(document))
     made.command("messaging", "schema", "record")
     made.up()
     return made
@@ -78,7 +78,7 @@ def test_node_and_confluents_deserializer_resolve_the_registered_references(depl
 
 
 def test_import_finds_the_declared_schema(deployed, registry):
-    loaded = catalogue.load(deployed.root / "schemas")
+    loaded = loading.load(deployed.root / "schemas")
     declared = next(subject for subject in loaded.subjects if subject.name == "sales-value")
 
     for present in (Catalogue(streams=()), loaded):
@@ -93,9 +93,9 @@ def test_a_moved_and_widened_shared_file_becomes_the_next_version_of_its_subject
     (folder / "core" / "level.json").write_text(json.dumps({"type": "integer", "maximum": 4}))
     note = folder / "core" / "v1" / "note.json"
     note.write_text(note.read_text().replace("../../level.json", "../level.json"))
-    document = yaml.safe_load((folder / catalogue.FILE).read_text())
+    document = yaml.safe_load((folder / loading.FILE).read_text())
     document["types"]["core/level.json"] = document["types"].pop("level.json") | {"subject": "level.json"}
-    (folder / catalogue.FILE).write_text(yaml.safe_dump(document))
+    (folder / loading.FILE).write_text(yaml.safe_dump(document))
 
     deployed.command("messaging", "schema", "record")
     deployed.up()

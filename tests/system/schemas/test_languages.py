@@ -16,14 +16,14 @@ from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSe
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import SerializationContext
 
-from components.dynamic.subject import SubjectProvider
 from messaging.client import Consumer, InvalidMessage, Producer
 from messaging.client.codec import Codec
+from messaging.components.dynamic.subject import SubjectProvider
 from messaging.registry.check import refusal, subject_to_inputs
 from messaging.registry.client import RegistryClient, RegistryError
 from messaging.registry.reading import registered
 from messaging.registry.subject import Subject
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.schema_cases.json_schemas import FROM_GENERATORS, parsed
 from tests.schema_cases.languages import cases
 from tests.schema_cases.meters_and_visits import GEO, METER, PLACE, VISIT
@@ -391,7 +391,7 @@ def test_an_import_gives_the_same_schemas(deployed, url, tmp_path):
     imported, declared = (
         {
             subject.name: subject.resolved_schema()
-            for subject in catalogue.load(workspace.root / "schemas").subjects
+            for subject in loading.load(workspace.root / "schemas").subjects
         }
         for workspace in (project, deployed)
     )

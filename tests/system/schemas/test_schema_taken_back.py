@@ -6,8 +6,8 @@ from contextlib import closing
 
 import pytest
 
-from components.dynamic.subject import SubjectProvider
-from messaging.avro import schema
+from messaging.components.dynamic.subject import SubjectProvider
+from messaging.languages.avro import schema
 from messaging.registry.check import refusal, subject_from_inputs
 from messaging.registry.client import RegistryClient
 

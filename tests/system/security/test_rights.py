@@ -222,7 +222,7 @@ def test_previewing_production_refuses_a_prefix_of_several_owners_and_a_shared_g
 
 GUEST_PROGRAM = """
 import os
-from components import Client, KafkaPlatform
+from messaging.components import Client, KafkaPlatform
 kafka = KafkaPlatform(
     "guest", environment="dev", catalogue="schemas", kafka={kafka}, kafka_password=os.environ["PASSWORD"]
 )

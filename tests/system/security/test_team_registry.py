@@ -10,7 +10,7 @@ from contextlib import ExitStack, closing, contextmanager, suppress
 
 import pytest
 
-from components.plan import haproxy_config, haproxy_teams, platform, service_logins
+from messaging.components.plan import haproxy_config, haproxy_teams, platform, service_logins
 from messaging.config.settings import of as settings_of
 from messaging.security import certificates
 from messaging.security.credentials import FOLDER, Credentials

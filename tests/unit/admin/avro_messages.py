@@ -5,7 +5,7 @@ import json
 
 from hypothesis import strategies as st
 
-from messaging.avro.scalars import varint
+from messaging.languages.avro.scalars import varint
 
 PLAIN = {
     "null": st.just(b""),

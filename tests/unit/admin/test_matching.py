@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from messaging.admin.matching import Field, Match, is_whole
-from messaging.avro.logical import DecimalText
 from messaging.errors import CommandError
+from messaging.languages.avro.logical import DecimalText
 from messaging.messages.near_misses import NearMisses
 
 READING = {

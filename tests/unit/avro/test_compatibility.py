@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from messaging.avro import compatibility, schema
-from messaging.avro.compatibility import CompatibilityRule
+from messaging.languages.avro import compatibility, schema
+from messaging.languages.avro.compatibility import CompatibilityRule
 from messaging.languages.compatibility import LEVELS, Version, violations
 from tests.support.evolution import DECIMAL_ROW, ID, INNER, NO_DEFAULT, ROWS, Row, field, of, record
 
 if TYPE_CHECKING:
-    from messaging.avro.schema import AvroSchema
+    from messaging.languages.avro.schema import AvroSchema
 
 
 def parsed(document: object) -> AvroSchema:

@@ -9,8 +9,8 @@ import fastavro
 import pytest
 from fastavro.utils import generate_one
 
-from messaging.avro import schema
-from messaging.avro.compatibility import incompatibilities
+from messaging.languages.avro import schema
+from messaging.languages.avro.compatibility import incompatibilities
 
 if TYPE_CHECKING:
     from random import Random

@@ -7,8 +7,8 @@ import fastavro
 import pytest
 from avro.schema import parse as parse_as_others_do
 
-from messaging.avro import schema as avro
-from messaging.avro.compatibility import incompatibilities
+from messaging.languages.avro import schema as avro
+from messaging.languages.avro.compatibility import incompatibilities
 from messaging.registry.wire import Schema
 
 

@@ -12,8 +12,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from messaging.avro.decoder import MOST_EMPTY
-from messaging.avro.from_json import JsonEncoder, SavedEncoder
+from messaging.languages.avro.decoder import MOST_EMPTY
+from messaging.languages.avro.from_json import JsonEncoder, SavedEncoder
 from messaging.registry.wire import Schema, WireError
 
 AMOUNT = {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}

@@ -13,7 +13,7 @@ from messaging.cli.main import app
 from messaging.errors import CommandError
 from messaging.operations import image_pins, new_project, requirement
 from messaging.stack.project import StackFiles
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.unit.configured import SITE
 
 
@@ -71,7 +71,7 @@ def test_remove_streams_keeps_comments_and_allows_no_deletion_in_kafka(schemas):
     kept = "".join(line for line in lines if "remove-streams" not in line)
     assert (schemas / "streams.yaml").read_text() == kept
     assert [*schemas.rglob("device-states*")] == []
-    assert not catalogue.load(schemas).deleted
+    assert not loading.load(schemas).deleted
 
 
 def test_remove_streams_finishes_a_removal_by_hand_and_keeps_a_shared_file(schemas):
@@ -93,7 +93,7 @@ def test_remove_streams_can_leave_only_a_plain_topic(schemas):
 
     assert run("remove-streams", "sensor-data", "device-states", "--yes").exception is None
 
-    assert [entry.name for entry in catalogue.load(schemas).entries] == ["orders"]
+    assert [entry.name for entry in loading.load(schemas).entries] == ["orders"]
 
 
 @pytest.mark.parametrize(

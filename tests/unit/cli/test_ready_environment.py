@@ -8,8 +8,8 @@ from typer.testing import CliRunner
 
 from messaging.cli import new
 from messaging.errors import CommandError
-from plugins.cli import environments
-from plugins.cli.invocation import Invocation
+from messaging.wrapper import environments
+from messaging.wrapper.invocation import Invocation
 
 
 def environment(folder, python, release):

@@ -12,7 +12,7 @@ from messaging import languages
 from messaging.client import InvalidMessage
 from messaging.client.codec import Codec
 from messaging.client.testing import FakeProducer
-from messaging.languages.avro import AvroCoder
+from messaging.languages.avro.language import AvroCoder
 from messaging.languages.objects import unpacked
 
 SCHEMAS = {

@@ -7,9 +7,9 @@ from dataclasses import replace
 
 import yaml
 
-from components import KafkaPlatform, Stream
-from components.plan import platform
-from components.runtime import deployed
+from messaging.components import KafkaPlatform, Stream
+from messaging.components.plan import platform
+from messaging.components.runtime import deployed
 from messaging.security import certificates
 from messaging.streams.model import Catalogue
 from tests.fakes.pulumi_stack import PulumiStack

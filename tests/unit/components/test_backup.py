@@ -7,16 +7,16 @@ import pulumi
 import pytest
 from pulumi.runtime import rpc
 
-from components import KafkaPlatform, Stream
-from components.plan import platform, service_settings
-from components.plan.blueprint import arguments
 from messaging.backup.store import Location
+from messaging.components import KafkaPlatform, Stream
+from messaging.components.plan import platform, service_settings
+from messaging.components.plan.blueprint import arguments
 from messaging.config.backup_settings import BackupSettings, StoreAccess
 from messaging.config.hosts import Host
 from messaging.config.security import DONE
 from messaging.config.settings import load
 from messaging.security import own_users
-from messaging.services import backup_settings
+from messaging.services.backup import settings as backup_settings
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 from tests.support.harness import ROOT

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from components import KafkaPlatform
-from components.plan import platform, topology
+from messaging.components import KafkaPlatform
+from messaging.components.plan import platform, topology
 from messaging.streams.model import Catalogue
 from tests.fakes.pulumi_stack import PulumiStack
 from tests.support.default_settings import STACKS

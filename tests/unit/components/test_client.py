@@ -6,7 +6,7 @@ import pulumi_docker as docker
 import pytest
 from pulumi.runtime import rpc
 
-from components import Client, KafkaPlatform, Stream
+from messaging.components import Client, KafkaPlatform, Stream
 
 PROTOCOLS = {"none": "PLAINTEXT", "tls": "SSL", "tls+scram": "SASL_SSL", "mtls": "SSL"}
 

@@ -3,7 +3,7 @@
 import pulumi
 import pytest
 
-from components import Client, KafkaPlatform, SharedPlatform, Stream
+from messaging.components import Client, KafkaPlatform, SharedPlatform, Stream
 from tests.unit.components.test_client import declare, granted
 from tests.unit.components.test_team import exported, run
 

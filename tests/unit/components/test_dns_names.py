@@ -5,8 +5,8 @@ import socket
 import pulumi
 import pytest
 
-from components import KafkaPlatform
-from components.plan import client, platform
+from messaging.components import KafkaPlatform
+from messaging.components.plan import client, platform
 from messaging.conventions.kafka_objects import servers_in
 from messaging.kafka import dns_names, routes
 from messaging.kafka.findings import Severity

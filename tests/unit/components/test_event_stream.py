@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pulumi_kafka as kafka
 
-from components.event_stream import StreamCatalogue, StreamTarget, make_streams
+from messaging.components.event_stream import StreamCatalogue, StreamTarget, make_streams
 from messaging.config.settings import RegistryAccess
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from messaging.streams.model import Catalogue
 from messaging.streams.topics import TopicConstraints, plan
 from tests.support.harness import ROOT
 
-STREAM = catalogue.load(ROOT / "schemas").streams[0]
+STREAM = loading.load(ROOT / "schemas").streams[0]
 PLAIN = replace(STREAM, subjects=(), queues=())
 REGISTRY = RegistryAccess(url="http://registry:8081")
 

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from components import wiring
+from messaging.components import wiring
 from messaging.config import existing_cluster, keys
 from messaging.config.fields import Fields
 from messaging.errors import MessagingError
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 from tests.support.harness import ROOT
 
@@ -54,7 +54,7 @@ def test_existing_cluster_needs_a_registry_only_if_the_catalogue_has_schemas(
     given = next(key for key in keys.TREE if key.path == "kafka").rule.read(section, "kafka", None)
     existing = existing_cluster.read(given, section, ROOT, password="", key="")
     assert existing
-    whole = catalogue.load(ROOT / "schemas")
+    whole = loading.load(ROOT / "schemas")
     plain = replace(whole, streams=(), topics=(replace(whole.streams[0], subjects=(), queues=()),))
 
     engine.run(lambda: wiring.declare(replace(dev, existing=existing), plain))
@@ -249,4 +249,4 @@ def test_a_misspelt_name_to_adopt_is_refused_on_the_stacks_own_brokers_too(
     settings = replace(dev, adopted=("metrics", "metrcis"))
 
     with pytest.raises(MessagingError, match=r"kafka\.adopt.*: metrcis\."):
-        engine.run(lambda: wiring.declare(settings, catalogue.load(ROOT / "schemas")))
+        engine.run(lambda: wiring.declare(settings, loading.load(ROOT / "schemas")))

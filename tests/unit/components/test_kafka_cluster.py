@@ -5,8 +5,8 @@ from dataclasses import replace
 import pulumi
 import pytest
 
-from components.kafka_cluster import KafkaCluster, KafkaClusterArgs
-from components.plan import platform
+from messaging.components.kafka_cluster import KafkaCluster, KafkaClusterArgs
+from messaging.components.plan import platform
 from messaging.conventions.naming import BUILT_FROM_LABEL
 from messaging.streams.model import Catalogue
 

@@ -9,8 +9,8 @@ import pulumi_docker as docker
 import pytest
 from pulumi.runtime import rpc
 
-from components import Client, KafkaPlatform, Stream, platform_arguments
-from components.mocks import Mocks
+from messaging.components import Client, KafkaPlatform, Stream, platform_arguments
+from messaging.components.mocks import Mocks
 from messaging.conventions.naming import BUILT_FROM_LABEL
 from messaging.security import certificates
 

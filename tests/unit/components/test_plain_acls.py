@@ -5,8 +5,8 @@ import pytest
 from google.protobuf.struct_pb2 import Struct
 from pulumi.runtime import rpc
 
-from components import plain_acls
-from components.runtime.registration import Registration
+from messaging.components import plain_acls
+from messaging.components.runtime.registration import Registration
 from messaging.conventions import tokens
 from messaging.conventions.urns import Urn
 

@@ -4,7 +4,7 @@ import pulumi
 import pytest
 import yaml
 
-from components import Client, KafkaPlatform, Stream
+from messaging.components import Client, KafkaPlatform, Stream
 
 OWN = {"security": {"profile": "tls+scram"}}
 EXISTING = {

@@ -6,9 +6,9 @@ import pulumi
 import pytest
 import yaml
 
-from components import KafkaPlatform, Stream
-from components.runtime import sdk
-from components.runtime.passphrase import refuse_empty
+from messaging.components import KafkaPlatform, Stream
+from messaging.components.runtime import sdk
+from messaging.components.runtime.passphrase import refuse_empty
 from messaging.conventions.naming import RECOVERING
 from tests.fakes.pulumi_stack import PulumiStack
 

@@ -5,12 +5,12 @@ import time
 
 import pytest
 
-from components.dynamic import scaling
-from components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentityProvider
-from components.dynamic.provider import Refusal
-from components.dynamic.scaling import LAST_CHANGE, BrokerDrainProvider, RebalanceProvider
-from components.plan import platform
-from components.plan.blueprint import arguments
+from messaging.components.dynamic import scaling
+from messaging.components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentityProvider
+from messaging.components.dynamic.provider import Refusal
+from messaging.components.dynamic.scaling import LAST_CHANGE, BrokerDrainProvider, RebalanceProvider
+from messaging.components.plan import platform
+from messaging.components.plan.blueprint import arguments
 from messaging.kafka import cluster
 from messaging.kafka.availability import NO_LEADER, Partition, Quorum
 from messaging.kafka.cluster import Broker, View

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pulumi
 import pytest
 
-from components.runtime import deployed, sdk, secrets_copy
+from messaging.components.runtime import deployed, sdk, secrets_copy
 from messaging.conventions import tokens
 from messaging.operations.health.secrets_copy import is_outdated
 

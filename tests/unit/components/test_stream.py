@@ -9,10 +9,10 @@ import pytest
 from pulumi.runtime import settings, stack
 from pulumi.runtime.sync_await import _sync_await
 
-from components import KafkaPlatform, Stream
-from components.dynamic import catalogue, existing, topics
-from components.dynamic.catalogue import CatalogueCheckProvider
-from components.dynamic.stream_check import StreamCheckProvider
+from messaging.components import KafkaPlatform, Stream
+from messaging.components.dynamic import catalogue, existing, topics
+from messaging.components.dynamic.catalogue import CatalogueCheckProvider
+from messaging.components.dynamic.stream_check import StreamCheckProvider
 from messaging.kafka import cluster, wanted_topics
 from messaging.operations.release import without_entry
 from tests.fakes import topic_sizes

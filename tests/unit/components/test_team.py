@@ -5,9 +5,9 @@ import json
 import pulumi
 import pytest
 
-from components import Client, KafkaPlatform, SharedPlatform, Stream
-from components.dynamic.provider import STAND_IN_TEXT, stand_ins
-from components.plan import haproxy_teams
+from messaging.components import Client, KafkaPlatform, SharedPlatform, Stream
+from messaging.components.dynamic.provider import STAND_IN_TEXT, stand_ins
+from messaging.components.plan import haproxy_teams
 from messaging.security import certificates
 from tests.fakes.pulumi_engine import PulumiEngine
 

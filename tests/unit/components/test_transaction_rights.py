@@ -3,7 +3,7 @@
 import pulumi
 import pytest
 
-from components import Client, KafkaPlatform, Stream
+from messaging.components import Client, KafkaPlatform, Stream
 from messaging.conventions import tokens
 from messaging.conventions.naming import RECOVERING
 from messaging.streams import rights

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components import KafkaPlatform
+from messaging.components import KafkaPlatform
 from messaging.config.settings import SettingsError
 from tests.unit.configured import TRUSTED_NETWORK, allowing, refusal
 

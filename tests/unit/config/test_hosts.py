@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.plan import broker_properties, hosts_file, platform, topology
+from messaging.components.plan import broker_properties, hosts_file, platform, topology
 from messaging.streams.model import Catalogue
 from tests.unit.configured import refusal
 

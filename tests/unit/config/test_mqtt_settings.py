@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from components.plan import platform
+from messaging.components.plan import platform
 from messaging.config.settings import SettingsError
 from messaging.streams.model import Catalogue
 

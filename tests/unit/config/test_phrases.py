@@ -3,9 +3,9 @@
 import pulumi
 import pytest
 
-from components.dynamic import identity, provider
-from components.dynamic.provider import EmptyProvider, Refusal
-from components.platform_arguments import errors_of
+from messaging.components.dynamic import identity, provider
+from messaging.components.dynamic.provider import EmptyProvider, Refusal
+from messaging.components.platform_arguments import errors_of
 from messaging.config import settings
 from messaging.config.sources import ArgumentSources
 from messaging.kafka.findings import Finding

@@ -2,8 +2,8 @@
 
 import re
 
-from components.plan import platform
-from components.plan.blueprint import arguments
+from messaging.components.plan import platform
+from messaging.components.plan.blueprint import arguments
 from messaging.config import site
 from messaging.streams.model import Catalogue
 

@@ -9,7 +9,7 @@ from messaging.admin.prometheus import Prometheus
 from messaging.backup.store import Damage, Point
 from messaging.console.app import create_app
 from messaging.console.views import BY_PROMETHEUS, ConsoleCluster
-from messaging.services.backup_status import BackupState, status_pages
+from messaging.services.backup.status import BackupState, status_pages
 from messaging.services.http_server import Server
 
 PAGE = "/clusters/dev"

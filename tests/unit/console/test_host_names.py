@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.plan import platform
+from messaging.components.plan import platform
 from messaging.console.__main__ import from_environment
 from messaging.console.app import create_app
 from messaging.console.views import ConsoleCluster

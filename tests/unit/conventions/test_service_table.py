@@ -5,16 +5,16 @@ from dataclasses import replace
 from importlib.util import find_spec
 
 import pytest
-from guardrails.data import _REBUILT
 
-from components import KafkaPlatform, Stream, wiring
-from components.plan import existing_cluster, pages, platform, service_settings
-from components.plan.blueprint import Blueprint
-from components.plan.service import ServicePlan
-from components.plan.services import PLANNERS
 from messaging.cli.endpoints import ADDRESSES
+from messaging.components import KafkaPlatform, Stream, wiring
+from messaging.components.plan import existing_cluster, pages, platform, service_settings
+from messaging.components.plan.blueprint import Blueprint
+from messaging.components.plan.service import ServicePlan
+from messaging.components.plan.services import PLANNERS
 from messaging.conventions import naming, service_table
 from messaging.conventions.service_table import SERVICES, ServiceEntry
+from messaging.guardrails.data import _REBUILT
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.service_checks import check_of

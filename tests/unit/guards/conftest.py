@@ -23,9 +23,9 @@ from tests.fakes.writable_kafka import WritableKafka
 def _new_run(monkeypatch):
     monkeypatch.setattr(waiting, "time", Clock())
     monkeypatch.setattr(filling, "time", Clock())
-    monkeypatch.setattr("components.dynamic.provider._run", {})
-    monkeypatch.setattr("components.dynamic.provider._last_reasons", {})
-    monkeypatch.setattr("components.dynamic.provider._shown", set())
+    monkeypatch.setattr("messaging.components.dynamic.provider._run", {})
+    monkeypatch.setattr("messaging.components.dynamic.provider._last_reasons", {})
+    monkeypatch.setattr("messaging.components.dynamic.provider._shown", set())
 
 
 @pytest.fixture

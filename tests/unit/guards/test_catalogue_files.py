@@ -8,9 +8,9 @@ import pulumi
 import pytest
 import yaml
 
-from components import KafkaPlatform
-from components.dynamic import provider
-from components.dynamic.catalogue import CatalogueCheckProvider
+from messaging.components import KafkaPlatform
+from messaging.components.dynamic import provider
+from messaging.components.dynamic.catalogue import CatalogueCheckProvider
 from messaging.operations.recovery import planning
 from messaging.stack import Stack
 from tests.fakes.pulumi_stack import PulumiStack

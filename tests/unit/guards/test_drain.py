@@ -5,9 +5,9 @@ from unittest.mock import Mock
 
 import pytest
 
-from components.dynamic import scaling
-from components.dynamic.provider import Refusal
-from components.dynamic.scaling import BrokerDrainProvider
+from messaging.components.dynamic import scaling
+from messaging.components.dynamic.provider import Refusal
+from messaging.components.dynamic.scaling import BrokerDrainProvider
 from messaging.kafka import cluster
 from messaging.kafka.availability import Partition, Quorum
 from messaging.kafka.cluster import Broker, View

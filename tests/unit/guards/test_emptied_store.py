@@ -10,8 +10,8 @@ import pytest
 from messaging.backup.log.brokers import Brokers, Layout
 from messaging.backup.rounds.rounds import RoundOutcome, Rounds
 from messaging.backup.store.layout import point_name, topic_id
-from messaging.services import backup_settings
-from messaging.services.backup import BackupProgram
+from messaging.services.backup import settings
+from messaging.services.backup.service import BackupProgram
 from messaging.services.settings_file import VARIABLE
 from tests.unit.guards.saved import save
 
@@ -31,7 +31,7 @@ def start(store, monkeypatch, tmp_path_factory):
     def start(to=store.location.to):
         file = container / "settings.json"
         file.write_text(json.dumps({"kafka": {"bootstrap.servers": "kafka-1:9092"}, "store": {"to": to}}))
-        return BackupProgram(backup_settings.read({VARIABLE: str(file)}))
+        return BackupProgram(settings.read({VARIABLE: str(file)}))
 
     monkeypatch.setattr(tempfile, "tempdir", str(container))
     monkeypatch.setattr(Brokers, "layout", lambda _: layout)

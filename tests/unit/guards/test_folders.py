@@ -8,10 +8,10 @@ from unittest.mock import Mock
 import pytest
 from docker.errors import APIError, ImageNotFound
 
-from components.dynamic import data_folder
-from components.dynamic.provider import Refusal
-from messaging.engine import data_folders
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.components.dynamic import data_folder
+from messaging.components.dynamic.provider import Refusal
+from messaging.docker import data_folders
+from messaging.docker.docker_engine import DockerEngineError
 from tests.fakes.docker_containers import OWNER
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the scripts need GNU's stat")

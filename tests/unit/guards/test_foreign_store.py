@@ -13,8 +13,8 @@ from messaging.backup.rounds.rounds import Rounds
 from messaging.backup.store.layout import topic_id
 from messaging.errors import MessagingError
 from messaging.security import client_settings
-from messaging.services.backup import BackupProgram
-from messaging.services.backup_settings import BackupProgramSettings
+from messaging.services.backup.service import BackupProgram
+from messaging.services.backup.settings import BackupProgramSettings
 from tests.unit.guards.saved import save
 
 SAVED_ID = UUID(int=1)

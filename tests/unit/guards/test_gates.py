@@ -7,16 +7,16 @@ from unittest.mock import Mock
 import pytest
 from pulumi.runtime import rpc
 
-from components.dynamic import broker_gate, broker_guard, canary_report, gate
-from components.dynamic.broker_gate import BrokerGateProvider
-from components.dynamic.engine_guard import EngineGuardProvider
-from components.dynamic.identity import ClusterIdentityProvider
-from components.dynamic.provider import FROM_SITE, IN_STATE, Refusal
-from components.dynamic.topics import TopicCheckProvider
+from messaging.components.dynamic import broker_gate, broker_guard, canary_report, gate
+from messaging.components.dynamic.broker_gate import BrokerGateProvider
+from messaging.components.dynamic.engine_guard import EngineGuardProvider
+from messaging.components.dynamic.identity import ClusterIdentityProvider
+from messaging.components.dynamic.provider import FROM_SITE, IN_STATE, Refusal
+from messaging.components.dynamic.topics import TopicCheckProvider
 from messaging.config import site
 from messaging.config.keys import DEDICATED
-from messaging.engine import stack_engine
-from messaging.engine.docker_engine import NoAnswerError
+from messaging.docker import stack_engine
+from messaging.docker.docker_engine import NoAnswerError
 from messaging.kafka import cluster, observe, roll, wanted_topics
 from messaging.kafka.availability import Partition, Quorum
 from messaging.kafka.cluster import Broker, View

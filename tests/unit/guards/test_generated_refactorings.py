@@ -6,9 +6,9 @@ from functools import partial
 import pulumi
 import pytest
 
-from components.moves import tracker
-from components.moves.spare_names import SpareNames
-from components.moves.tracker import QUIET_SECONDS
+from messaging.components.moves import tracker
+from messaging.components.moves.spare_names import SpareNames
+from messaging.components.moves.tracker import QUIET_SECONDS
 from messaging.conventions import tokens
 from messaging.security import team_access
 from tests.fakes.pulumi_stack import PulumiStack

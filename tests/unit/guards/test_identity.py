@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from components.dynamic import identity
+from messaging.components.dynamic import identity
 
 FACTS = {
     "clusterId": "c",

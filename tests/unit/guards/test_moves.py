@@ -6,9 +6,9 @@ import pulumi
 import pulumi_kafka
 import pytest
 
-from components import Client, KafkaPlatform, Stream
-from components.dynamic.catalogue import CatalogueCheckProvider
-from components.runtime import deployed
+from messaging.components import Client, KafkaPlatform, Stream
+from messaging.components.dynamic.catalogue import CatalogueCheckProvider
+from messaging.components.runtime import deployed
 from tests.fakes.pulumi_stack import PulumiStack
 from tests.support import refactored_program, refactorings
 

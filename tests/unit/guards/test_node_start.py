@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from components.plan import broker_properties
-from messaging.engine.data_folders import LOG_LEVEL_FILE
+from messaging.components.plan import broker_properties
+from messaging.docker.data_folders import LOG_LEVEL_FILE
 from messaging.kafka import data_folder
 from tests.support import harness
 from tests.unit.kafka.test_data_folder import batch

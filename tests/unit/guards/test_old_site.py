@@ -31,8 +31,8 @@ from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import DiagnosisDeadline
 from messaging.operations.recovery import retirement
 from messaging.security import client_settings
-from messaging.services.backup import BackupProgram
-from messaging.services.backup_settings import BackupProgramSettings
+from messaging.services.backup.service import BackupProgram
+from messaging.services.backup.settings import BackupProgramSettings
 from tests.support.stores import MINUTE, batch
 from tests.unit.backup.log_batches import read
 

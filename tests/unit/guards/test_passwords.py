@@ -2,7 +2,7 @@
 
 from functools import reduce
 
-from components import KafkaPlatform
+from messaging.components import KafkaPlatform
 from messaging.security.own_users import ANCHOR
 
 

@@ -9,23 +9,23 @@ import pulumi_docker as docker
 import pulumi_kafka
 import pytest
 
-from components import KafkaPlatform, SharedPlatform, Stream, legacy, scaling
-from components.container import container
-from components.dynamic import kept_volumes
-from components.dynamic.identity import TO_RETAIN
-from components.dynamic.provider import stand_ins
-from components.event_stream import EventStream, SharedTypes, StreamTarget
-from components.kafka_cluster import KafkaCluster
-from components.plan import platform
-from components.plan.blueprint import arguments
-from components.runtime import deployed
-from components.runtime.options import component_options
-from components.schema_registry import SchemaRegistry
-from components.standalone import Standalone
+from messaging.components import KafkaPlatform, SharedPlatform, Stream, legacy, scaling
+from messaging.components.container import container
+from messaging.components.dynamic import kept_volumes
+from messaging.components.dynamic.identity import TO_RETAIN
+from messaging.components.dynamic.provider import stand_ins
+from messaging.components.event_stream import EventStream, SharedTypes, StreamTarget
+from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.plan import platform
+from messaging.components.plan.blueprint import arguments
+from messaging.components.runtime import deployed
+from messaging.components.runtime.options import component_options
+from messaging.components.schema_registry import SchemaRegistry
+from messaging.components.standalone import Standalone
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.config.settings import RegistryAccess
 from messaging.conventions import tokens
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES
 from tests.support.harness import ROOT
@@ -117,7 +117,7 @@ def test_volume_of_an_earlier_release_is_retained_under_an_alias_when_its_broker
 
 
 def test_catalogues_shared_types_are_protected_with_its_data(engine):
-    types = catalogue.load(ROOT / "schemas").streams[0].subjects
+    types = loading.load(ROOT / "schemas").streams[0].subjects
     registry = RegistryAccess(url="http://registry:8081")
     target = StreamTarget(provider=None, registry=registry, identity=None, depends_on=[], protect_data=True)
 

@@ -14,10 +14,10 @@ from messaging.kafka.availability import Quorum
 from messaging.kafka.cluster import Broker, View
 from messaging.kafka.roll import NodeContainer, NodeFacts, RollNode
 from messaging.operations.maintenance import NodeWatcher
+from messaging.plugins.cli.find import NoCliError
 from messaging.stack import Stack
-from plugins.cli import flag_check
-from plugins.cli.find import NoCliError
-from plugins.cli.invocation import Invocation
+from messaging.wrapper import flag_check
+from messaging.wrapper.invocation import Invocation
 
 RELEASED = Path(__file__).parents[2] / "data" / "released" / "dev.json"
 BROKER = "**::kafka-1-container"

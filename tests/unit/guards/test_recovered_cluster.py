@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pulumi
 import pytest
 
-from components import KafkaPlatform
+from messaging.components import KafkaPlatform
 from messaging.conventions import cluster_ids, tokens
 from messaging.conventions.naming import Owner
 from messaging.conventions.recovered import Recovered

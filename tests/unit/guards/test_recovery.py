@@ -7,11 +7,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from components import recovery as program
-from components.runtime import deployed
 from messaging.backup.restore import points
 from messaging.backup.store import Location, Notes, Point, Span, Store
 from messaging.backup.store.restores import TopicRestore
+from messaging.components import recovery as program
+from messaging.components.runtime import deployed
 from messaging.conventions import tokens
 from messaging.conventions.naming import RECOVERING, Owner, is_node_volume
 from messaging.errors import MessagingError

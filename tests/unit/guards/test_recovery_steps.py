@@ -10,11 +10,11 @@ from types import SimpleNamespace
 import pytest
 from typer.testing import CliRunner
 
-from components import program
 from messaging.backup.store import Location, Notes, Store, expire
 from messaging.backup.store.restores import TopicRestore
 from messaging.cli import context
 from messaging.cli.main import app
+from messaging.components import program
 from messaging.conventions.naming import BROKER, RECOVERING, Owner
 from messaging.errors import MessagingError
 from messaging.operations.recovery import (

@@ -14,7 +14,7 @@ from messaging.backup.restore.job import RestoreJob
 from messaging.backup.restore.restoring import Restore
 from messaging.backup.store import Gap
 from messaging.conventions.naming import OFFSETS_TOPIC
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import MessagingError
 from tests.support.stores import batch
 from tests.unit.guards.saved import MESSAGES, save

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import pytest
 import yaml
 
-from components.dynamic import topics
-from components.dynamic.cluster_settings import ClusterSettingsProvider
-from components.dynamic.provider import PREVIEWING
-from components.moves import shrinking
+from messaging.components.dynamic import topics
+from messaging.components.dynamic.cluster_settings import ClusterSettingsProvider
+from messaging.components.dynamic.provider import PREVIEWING
+from messaging.components.moves import shrinking
 from messaging.conventions import tokens
 from messaging.conventions.naming import REPAIRING
 from messaging.errors import MessagingError

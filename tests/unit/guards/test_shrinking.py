@@ -2,11 +2,11 @@
 
 import pytest
 
-from components.dynamic import identity, topics
-from components.moves import shrinking
+from messaging.components.dynamic import identity, topics
+from messaging.components.moves import shrinking
 from messaging.errors import MessagingError
 from messaging.kafka.wanted_topics import Size
-from plugins.kafka.package import KafkaPackage
+from messaging.plugins.kafka.package import KafkaPackage
 
 NOUNS = {"partitions": "partitions", "replicationFactor": "replicas"}
 FOUR = {"name": "orders.eu", "partitions": 4, "replicationFactor": 4}

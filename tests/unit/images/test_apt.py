@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from images import apt
+from messaging.images import apt
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from host.errors import HostError
-from images import build, catalogue, cli, daemon
-from images.catalogue import IMAGES
-from images.steps import Log
+from messaging.docker.errors import HostError
+from messaging.images import build, catalogue, cli, daemon
+from messaging.images.catalogue import IMAGES
+from messaging.images.steps import Log
 
 # A fake `docker` that records each command, and the client configuration that it sees.
 DOCKER = """\
@@ -108,7 +108,7 @@ def test_missing_or_failing_command_raises_an_error_with_the_cause(
 INTERRUPTED = """\
 import signal, subprocess, sys
 from pathlib import Path
-from images import cli, steps
+from messaging.images import cli, steps
 
 def terminated_while_waiting(process):
     subprocess.Popen.wait = wait

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from images import catalogue
-from images.build import missing
-from images.catalogue import IMAGES, PROJECT
 from messaging import imports
+from messaging.images import catalogue
+from messaging.images.build import missing
+from messaging.images.catalogue import IMAGES, PROJECT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -28,7 +28,9 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A copy of what the images are made from."""
     copy = tmp_path_factory.mktemp("checkout")
     for folder in ("images", "messaging"):
-        shutil.copytree(PROJECT / folder, copy / folder, ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copytree(
+            PROJECT / folder, copy / folder, ignore=shutil.ignore_patterns("__pycache__"), symlinks=True
+        )
     return copy
 
 

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from host.errors import HostError
-from images import downloads
-from images.catalogue import PROJECT
-from images.steps import Log
+from messaging.docker.errors import HostError
+from messaging.images import downloads
+from messaging.images.catalogue import PROJECT
+from messaging.images.steps import Log
 from tests.support.harness import needs
 
 if TYPE_CHECKING:

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from images import on_public
 from messaging import own_image
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.docker.docker_engine import DockerEngineError
+from messaging.images import on_public
 
 
 @pytest.mark.parametrize(

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 import pytest
 import yaml
 
-from host import packages
-from host.errors import HostError
-from images import cli, source
-from images.catalogue import IMAGES
+from messaging.docker.errors import HostError
+from messaging.images import cli, source
+from messaging.images.catalogue import IMAGES
+from messaging.machine import packages
 from tests.fakes import docker_api
 
 if TYPE_CHECKING:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from images.catalogue import NAMESPACE
+from messaging.images.catalogue import NAMESPACE
 from messaging.kafka.release import kafka_release, older
 
 

@@ -5,7 +5,7 @@ import string
 
 import pytest
 
-from messaging.avro.compatibility import CompatibilityRule
+from messaging.languages.avro.compatibility import CompatibilityRule
 from messaging.languages.compatibility import LEVELS, Version
 from messaging.languages.json_schema.refusals import JsonRule
 from messaging.languages.protobuf.refusals import ProtobufRule

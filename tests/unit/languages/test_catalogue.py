@@ -6,11 +6,12 @@ import socket
 import pytest
 import yaml
 
-from components.dynamic.catalogue import UNJUDGED, schema_refusals
+from messaging.components.dynamic.catalogue import UNJUDGED, schema_refusals
 from messaging.registry.check import subject_to_inputs
 from messaging.report.changes import differences
-from messaging.streams import catalogue, schema_history
+from messaging.streams import schema_history
 from messaging.streams.arguments import read_stream
+from messaging.streams.catalogue import loading
 from tests.schema_cases.languages import DRAFT
 from tests.support.closed_port import CLOSED_URL
 from tests.unit.streams.catalogues import ENTRY, refusal
@@ -44,7 +45,7 @@ def write(tmp_path):
 
 
 def record(folder):
-    for subject in catalogue.load(folder).subjects:
+    for subject in loading.load(folder).subjects:
         recorded = schema_history.versions(folder, subject.name)
         if not schema_history.is_recorded(subject, recorded):
             schema_history.record(folder, subject, len(recorded) + 1)
@@ -87,7 +88,7 @@ def test_a_ref_never_reaches_the_network(write):
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = f"http://127.0.0.1:{server.getsockname()[1]}/"
         assert address in refusal(write({"v.json": visit(items={"$ref": f"{address}geo.json"})}))
-        catalogue.load(
+        loading.load(
             write({"v.json": visit(**{"$id": address}, items={"$ref": "geo.json"}), "geo.json": visit()})
         )
 
@@ -104,9 +105,9 @@ def test_a_protobuf_schema_for_keys_is_refused(write):
     "saved", [METER.replace("\n", "\r\n"), METER.encode("utf-16"), METER.encode("utf-8-sig")]
 )
 def test_line_endings_and_encoding_of_a_file_do_not_change_the_resource_inputs(write, saved):
-    plain = subject_to_inputs(catalogue.load(write({"m.proto": METER})).subjects[0])
+    plain = subject_to_inputs(loading.load(write({"m.proto": METER})).subjects[0])
 
-    assert subject_to_inputs(catalogue.load(write({"m.proto": saved})).subjects[0]) == plain
+    assert subject_to_inputs(loading.load(write({"m.proto": saved})).subjects[0]) == plain
 
 
 @pytest.mark.parametrize(
@@ -170,7 +171,7 @@ def test_changing_only_comments_and_layout_records_no_new_version(write):
 def test_a_change_that_only_a_registry_can_judge_is_refused_while_it_is_unreachable(write):
     def inputs(folder):
         record(folder)
-        (subject,) = catalogue.load(folder).subjects
+        (subject,) = loading.load(folder).subjects
         unjudged = {subject.name: [*subject.unjudged]} if subject.unjudged else {}
         return {
             "registryUrl": CLOSED_URL,

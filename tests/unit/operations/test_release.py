@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.dynamic.catalogue import CatalogueCheckProvider
+from messaging.components.dynamic.catalogue import CatalogueCheckProvider
 from messaging.errors import CommandError
 from messaging.operations.release import without_entry
 

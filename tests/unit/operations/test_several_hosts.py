@@ -10,7 +10,7 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli import main
-from messaging.engine.docker_engine import NoAnswerError
+from messaging.docker.docker_engine import NoAnswerError
 from messaging.errors import CommandError, MessagingError
 from messaging.kafka import cluster
 from messaging.kafka.availability import Quorum

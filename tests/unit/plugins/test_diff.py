@@ -2,8 +2,8 @@
 
 import pytest
 
-from plugins.provider.schema import Property, diff
-from plugins.provider.values import UNKNOWN
+from messaging.plugins.provider.schema import Property, diff
+from messaging.plugins.provider.values import UNKNOWN
 
 TEXT = Property(type="string")
 KINDS = {

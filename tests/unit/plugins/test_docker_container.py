@@ -8,10 +8,10 @@ from unittest.mock import Mock
 import pytest
 from docker.errors import NotFound
 
-from components.plan.blueprint import processors
-from plugins.docker.container_form import create_body
-from plugins.docker.package import DockerPackage
-from plugins.provider.resource import Call, ProviderError
+from messaging.components.plan.blueprint import processors
+from messaging.plugins.docker.container_form import create_body
+from messaging.plugins.docker.package import DockerPackage
+from messaging.plugins.provider.resource import Call, ProviderError
 
 INPUTS = {"name": "it", "image": "i:1", "restart": "no"}
 HEALTH = {"tests": ["CMD", "true"], "interval": "500ms", "timeout": "1m30s", "startPeriod": "0s"}

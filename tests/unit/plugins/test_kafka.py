@@ -5,12 +5,12 @@ from unittest.mock import Mock
 import pytest
 from pulumi.runtime.proto import provider_pb2
 
-from plugins.kafka.cluster import Cluster
-from plugins.kafka.package import KafkaPackage
-from plugins.kafka.topic import Topic
-from plugins.provider.resource import AS_OFFICIAL, ProviderError
-from plugins.provider.service import Service
-from plugins.provider.values import from_struct, to_struct
+from messaging.plugins.kafka.cluster import Cluster
+from messaging.plugins.kafka.package import KafkaPackage
+from messaging.plugins.kafka.topic import Topic
+from messaging.plugins.provider.resource import AS_OFFICIAL, ProviderError
+from messaging.plugins.provider.service import Service
+from messaging.plugins.provider.values import from_struct, to_struct
 
 TOPIC = {"name": "orders", "partitions": 2, "replicationFactor": 1}
 

@@ -7,10 +7,10 @@ from types import SimpleNamespace
 import pytest
 from confluent_kafka import KafkaError, KafkaException
 
-from plugins.kafka import cluster
-from plugins.kafka import topic as topic_module
-from plugins.kafka.topic import Topic
-from plugins.provider.resource import AS_OFFICIAL, ProviderError
+from messaging.plugins.kafka import cluster
+from messaging.plugins.kafka import topic as topic_module
+from messaging.plugins.kafka.topic import Topic
+from messaging.plugins.provider.resource import AS_OFFICIAL, ProviderError
 
 
 class Admin:

@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from plugins.docker.package import DockerPackage
-from plugins.kafka.package import KafkaPackage
+from messaging.plugins.docker.package import DockerPackage
+from messaging.plugins.kafka.package import KafkaPackage
 
 if TYPE_CHECKING:
-    from plugins.provider.schema import Property
+    from messaging.plugins.provider.schema import Property
 
 OFFICIAL = yaml.safe_load((Path(__file__).parents[2] / "data" / "official-plugins.yaml").read_text())
 REPLACED_HERE_ALONE = {"healthcheck", "tmpfs"}

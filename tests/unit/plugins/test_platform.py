@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from pulumi.runtime.proto import provider_pb2
 
-from plugins.docker.package import DockerPackage
-from plugins.kafka.package import KafkaPackage
-from plugins.provider.service import Service
-from plugins.provider.values import to_struct
+from messaging.plugins.docker.package import DockerPackage
+from messaging.plugins.kafka.package import KafkaPackage
+from messaging.plugins.provider.service import Service
+from messaging.plugins.provider.values import to_struct
 
 if TYPE_CHECKING:
     from tests.fakes.pulumi_engine import PulumiEngine

@@ -4,7 +4,7 @@ from collections import defaultdict
 
 import pytest
 
-from plugins.docker.container_form import for_podman, outputs
+from messaging.plugins.docker.container_form import for_podman, outputs
 
 
 @pytest.mark.parametrize(

@@ -7,17 +7,17 @@ import pytest
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import provider_pb2, status_pb2
 
-from plugins.docker.package import DockerPackage
-from plugins.kafka.package import KafkaPackage
-from plugins.provider import schema
-from plugins.provider.resource import Package, ProviderError, Resource, Unfinished
-from plugins.provider.schema import Property, ResourceType, Schema
-from plugins.provider.service import Service
-from plugins.provider.values import UNKNOWN, from_struct, to_struct
+from messaging.plugins.docker.package import DockerPackage
+from messaging.plugins.kafka.package import KafkaPackage
+from messaging.plugins.provider import schema
+from messaging.plugins.provider.resource import Package, ProviderError, Resource, Unfinished
+from messaging.plugins.provider.schema import Property, ResourceType, Schema
+from messaging.plugins.provider.service import Service
+from messaging.plugins.provider.values import UNKNOWN, from_struct, to_struct
 
 if TYPE_CHECKING:
-    from plugins.provider.resource import Call
-    from plugins.provider.values import Values
+    from messaging.plugins.provider.resource import Call
+    from messaging.plugins.provider.values import Values
 
 TOKEN = "test:index/thing:Thing"
 URN = f"urn:pulumi:dev::project::messaging:index:Parent${TOKEN}::it"

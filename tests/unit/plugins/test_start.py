@@ -9,7 +9,7 @@ import pytest
 from google.protobuf import empty_pb2
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
 
-from plugins.cli import provide
+from messaging.plugins.cli import provide
 from tests.support import signals
 from tests.support.closed_port import CLOSED_ADDRESS
 

@@ -4,9 +4,9 @@ import copy
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
-from guardrails import pack  # noqa: F401 - brings every policy
-from guardrails.reading import ACL, CONTAINER, STREAM, TOPIC, VOLUME, Resource
-from guardrails.rule import RULES
+from messaging.guardrails import pack  # noqa: F401 - brings every policy
+from messaging.guardrails.reading import ACL, CONTAINER, STREAM, TOPIC, VOLUME, Resource
+from messaging.guardrails.rule import RULES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping

@@ -1,9 +1,9 @@
 """`ignore_changes` exempts no topic: a new one is refused, and a deployed one gets a warning."""
 
 import pytest
-from guardrails.ignoring import DEPLOYED, Tolerated
-from guardrails.reading import EXISTING_CLUSTER, STREAM, TOPIC
 
+from messaging.guardrails.ignoring import DEPLOYED, Tolerated
+from messaging.guardrails.reading import EXISTING_CLUSTER, STREAM, TOPIC
 from tests.unit.policies.judging import QUEUES, resource, said, stack, topic
 
 ISR = "min.insync.replicas"

@@ -5,13 +5,13 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from guardrails import exceptions, levels, pack
-from guardrails.exceptions import Exceptions, ExceptionsError
-from guardrails.reading import STREAM, TOPIC
-from guardrails.rule import RULES
 from pulumi_policy import ResourceValidationArgs, StackValidationArgs, StackValidationPolicy
 from pulumi_policy.proxy import UNKNOWN_STRING_VALUE, UnknownValueError, unknown_checking_proxy
 
+from messaging.guardrails import exceptions, levels, pack
+from messaging.guardrails.exceptions import Exceptions, ExceptionsError
+from messaging.guardrails.reading import STREAM, TOPIC
+from messaging.guardrails.rule import RULES
 from tests.support.harness import ROOT
 from tests.unit.policies.judging import QUEUES, broker, resource, stack, topic
 

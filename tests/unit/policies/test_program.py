@@ -3,9 +3,8 @@
 import json
 from typing import TYPE_CHECKING, Any
 
-from guardrails.reading import EXISTING_CLUSTER, STREAM_CHECK
-from guardrails.rule import RULES
-
+from messaging.guardrails.reading import EXISTING_CLUSTER, STREAM_CHECK
+from messaging.guardrails.rule import RULES
 from tests.support.default_settings import PRODUCTION_IMAGES
 from tests.support.harness import ROOT
 from tests.unit.configured import TRUSTED_NETWORK

@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 import yaml
-from guardrails.reading import (
+
+from messaging.guardrails.reading import (
     BROKER_SETTINGS,
     CONTAINER,
     EXISTING_CLUSTER,
@@ -16,8 +17,7 @@ from guardrails.reading import (
     VOLUME,
     Resource,
 )
-from guardrails.rule import RULES, about, policy
-
+from messaging.guardrails.rule import RULES, about, policy
 from tests.support.harness import ROOT
 from tests.unit.policies.judging import DATA, acls, broker, reader, resource, said, stack, topic
 

@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from components.dynamic.catalogue import CatalogueCheckProvider
-from components.dynamic.subject import SubjectProvider
-from messaging.avro import schema
+from messaging.components.dynamic.catalogue import CatalogueCheckProvider
+from messaging.components.dynamic.subject import SubjectProvider
+from messaging.languages.avro import schema
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -5,7 +5,7 @@ from unittest.mock import MagicMock
 import pulumi
 import pytest
 
-from components import deployed_comparison
+from messaging.components import deployed_comparison
 from messaging.conventions import tokens
 from messaging.report import assemble, markdown
 from messaging.report.preview import Preview, Step

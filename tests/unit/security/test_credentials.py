@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from messaging.engine import docker_engine
+from messaging.docker import docker_engine
 from messaging.security import credentials
 from messaging.security.credentials import Login, NoCredentialsError
 from tests.fakes import docker_api

@@ -8,7 +8,7 @@ import threading
 import pytest
 import requests
 
-from messaging.engine.docker_engine import DockerEngineError, connected
+from messaging.docker.docker_engine import DockerEngineError, connected
 from messaging.security.credentials import Credentials
 from messaging.security.http import session
 from messaging.services.bridge.connection import MqttBroker

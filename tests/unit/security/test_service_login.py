@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from components.plan import service_logins
+from messaging.components.plan import service_logins
 from messaging.console.app import create_app
 from messaging.errors import MessagingError
 from messaging.security.http import session

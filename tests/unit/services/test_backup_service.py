@@ -7,9 +7,9 @@ import pytest
 
 from messaging.backup.store import Gap, Point, Span
 from messaging.errors import MessagingError
-from messaging.services import backup_settings
-from messaging.services.backup import BackupProgram
-from messaging.services.backup_status import BackupState, status_pages
+from messaging.services.backup import settings
+from messaging.services.backup.service import BackupProgram
+from messaging.services.backup.status import BackupState, status_pages
 from messaging.services.settings_file import VARIABLE
 from tests.support.closed_port import CLOSED_ADDRESS
 
@@ -19,7 +19,7 @@ MINUTE = 60_000
 def read(folder, **members):
     file = folder / "settings.json"
     file.write_text(json.dumps(members))
-    return backup_settings.read({VARIABLE: str(file)})
+    return settings.read({VARIABLE: str(file)})
 
 
 def pages(*, minutes=0, complete_minutes=0, gaps=()):
@@ -49,7 +49,7 @@ def test_all_faults_of_the_settings_are_named_at_once(tmp_path):
 @pytest.mark.parametrize("environment", [{}, {VARIABLE: "/no/such/file"}])
 def test_a_missing_file_of_settings_is_named(environment):
     with pytest.raises(MessagingError, match=VARIABLE):
-        backup_settings.read(environment)
+        settings.read(environment)
 
 
 def test_a_folder_that_is_not_mounted_is_an_error_in_the_status_and_the_service_lives(tmp_path):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.dynamic.canary_report import describe
+from messaging.components.dynamic.canary_report import describe
 from messaging.services.probes import Probes
 
 

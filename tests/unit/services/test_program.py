@@ -12,8 +12,8 @@ from http.client import HTTPConnection
 
 import pytest
 
-from components.plan import service_settings, topology
-from components.plan.services import PLANNERS
+from messaging.components.plan import service_settings, topology
+from messaging.components.plan.services import PLANNERS
 from messaging.conventions.service_table import SERVICES
 from messaging.services.settings_file import VARIABLE
 from tests.support.all_services import ALL_ON, catalogue

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -28,7 +28,7 @@ ENTRY: dict[str, Any] = {
 
 
 def write(folder: Path, entries: dict[str, Any]) -> None:
-    (folder / catalogue.FILE).write_text(yaml.safe_dump({"streams": entries}))
+    (folder / loading.FILE).write_text(yaml.safe_dump({"streams": entries}))
 
 
 def changed(*path: str, value: Any) -> dict[str, Any]:
@@ -45,8 +45,8 @@ def changed(*path: str, value: Any) -> dict[str, Any]:
 
 
 def refusal(folder: Path) -> str:
-    with pytest.raises(catalogue.CatalogueError) as refused:
-        catalogue.load(folder)
+    with pytest.raises(loading.CatalogueError) as refused:
+        loading.load(folder)
     return str(refused.value)
 
 

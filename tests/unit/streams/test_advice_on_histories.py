@@ -10,7 +10,7 @@ import yaml
 from messaging import languages
 from messaging.operations.schema_files import SchemaFiles
 from messaging.report import base_schemas
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.schema_cases.refused_changes import TEXT, closed
 from tests.unit.registry.test_advice_on_refusals import each_language, each_level, text_of
 from tests.unit.streams.catalogues import ENTRY, refusal
@@ -33,7 +33,7 @@ def declare(folder, level, streams, types=None):
         "streams": {name.split(".")[0]: ENTRY | {"value": name, "compatibility": level} for name in streams},
         "types": {name: {"owner": "lab", "compatibility": level} for name in types or ()},
     }
-    (folder / catalogue.FILE).write_text(yaml.safe_dump(json.loads(json.dumps(document))))
+    (folder / loading.FILE).write_text(yaml.safe_dump(json.loads(json.dumps(document))))
 
 
 def stream(kind, name="doors", **fields):

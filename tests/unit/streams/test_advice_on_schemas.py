@@ -19,7 +19,7 @@ from messaging.operations.schema_files import SchemaFiles
 from messaging.registry import changes, check
 from messaging.registry.client import RegistryClient
 from messaging.report import base_schemas
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.fakes import confluent_registry
 from tests.schema_cases.refused_changes import TEXT, closed, opened
 from tests.support.evolution import ID, field, of, record
@@ -70,7 +70,7 @@ def test_a_refused_shared_type_names_a_level_for_itself_and_for_each_stream(fold
         "streams": {"readings": dict(ENTRY)},
         "types": {"a.avsc": {"owner": "a", "compatibility": "FULL"}},
     }
-    put(folder, catalogue.FILE, document)
+    put(folder, loading.FILE, document)
     put(folder, "a.avsc", record(field("a", "long"), name="Place"))
     put(folder, "readings.avsc", of("Place"))
     record_all(folder)
@@ -81,7 +81,7 @@ def test_a_refused_shared_type_names_a_level_for_itself_and_for_each_stream(fold
             document["types"]["a.avsc"] if "in the type's entry" in line else document["streams"]["readings"]
         )
         entry.update([named_level(line)])
-    put(folder, catalogue.FILE, document)
+    put(folder, loading.FILE, document)
 
     assert len(record_all(folder)) == 2
 
@@ -102,7 +102,7 @@ def test_the_preview_names_a_level_at_which_it_passes(folder):
     subjects = []
     for schema in (record(ID), record(ID, field("unit", "string"))):
         put(folder, "readings.avsc", schema)
-        subjects += catalogue.load(folder).subjects
+        subjects += loading.load(folder).subjects
     old, new = subjects
 
     with confluent_registry.running() as fake, closing(RegistryClient(fake.url)) as registry:

@@ -2,7 +2,7 @@
 
 import json
 
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.support.schema_advice import named_level
 from tests.unit.streams.catalogues import ENTRY, refusal, save, write
 
@@ -17,4 +17,4 @@ def test_the_other_level_is_said_to_cure_all_faults(folder):
     write(folder, {"readings": ENTRY | dict([named_level(message)])})
 
     assert "all 2 faults of readings-value" in message
-    assert catalogue.load(folder).streams
+    assert loading.load(folder).streams

@@ -2,8 +2,9 @@
 
 import pytest
 
-from messaging.streams import age_limit, catalogue
+from messaging.streams import age_limit
 from messaging.streams.age_limit import FORMER_SETTING, SETTING
+from messaging.streams.catalogue import loading
 from messaging.streams.topics import TopicConstraints, plan
 
 DAY, WEEK, MONTH = (str(days * 86_400_000) for days in (1, 7, 30))
@@ -14,7 +15,7 @@ INHERITING = {"inherit": ["retention.ms"]}
 def limit(entry, brokers=None, retention="30d"):
     """The limit of a catalogue's topic. `brokers` are their settings; None if others run them."""
     sizes = {name: {"partitions": 1, "retention": retention} for name in ("dev", "prod")}
-    read, faults = catalogue.plain_topic("t", {"owner": "a", "purpose": "B.", "environments": sizes, **entry})
+    read, faults = loading.plain_topic("t", {"owner": "a", "purpose": "B.", "environments": sizes, **entry})
     assert not faults
     defaults = {} if brokers is None else age_limit.of_brokers(brokers)
     constraints = TopicConstraints(brokers=1, replication_factor=1, min_insync_replicas=1, defaults=defaults)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import yaml
 
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY, changed, refusal, write
 
 if TYPE_CHECKING:
@@ -100,7 +100,7 @@ def test_all_faults_are_reported_at_once(folder: Path) -> None:
 
 def test_invalid_value_is_reported_with_its_line(folder: Path) -> None:
     write(folder, {"readings": ENTRY, "others": changed("volume", value="x")})
-    lines = (folder / catalogue.FILE).read_text().splitlines()
+    lines = (folder / loading.FILE).read_text().splitlines()
 
     assert (
         f"schemas/streams.yaml:{lines.index('    volume: x') + 1}: streams.others.volume is 'x'"
@@ -110,7 +110,7 @@ def test_invalid_value_is_reported_with_its_line(folder: Path) -> None:
 
 def test_missing_key_is_reported_with_the_line_of_its_entry(folder: Path) -> None:
     write(folder, {"readings": ENTRY, "others": changed("owner", value=...)})
-    lines = (folder / catalogue.FILE).read_text().splitlines()
+    lines = (folder / loading.FILE).read_text().splitlines()
 
     assert f"schemas/streams.yaml:{lines.index('  others:') + 1}: streams.others.owner is missing" in refusal(
         folder
@@ -152,14 +152,14 @@ def test_second_quota_of_a_client_is_refused(folder: Path) -> None:
     ],
 )
 def test_invalid_deleted_list_is_refused(folder: Path, deleted: object, words: str) -> None:
-    (folder / catalogue.FILE).write_text(yaml.safe_dump({"streams": {"readings": ENTRY}, "deleted": deleted}))
+    (folder / loading.FILE).write_text(yaml.safe_dump({"streams": {"readings": ENTRY}, "deleted": deleted}))
 
     assert words in refusal(folder)
 
 
 def test_stream_given_twice_is_refused(folder: Path) -> None:
     write(folder, {"readings": ENTRY})
-    path = folder / catalogue.FILE
+    path = folder / loading.FILE
     path.write_text(path.read_text() + "  readings: {}\n")
 
     assert "the key 'readings' is given twice" in refusal(folder)
@@ -167,7 +167,7 @@ def test_stream_given_twice_is_refused(folder: Path) -> None:
 
 @pytest.mark.parametrize("text", ["", "streams: {}", "streams: [a]", "streams:\n\t- x", "- a"])
 def test_empty_or_malformed_catalogue_is_refused_with_the_files_name(folder: Path, text: str) -> None:
-    (folder / catalogue.FILE).write_text(text)
+    (folder / loading.FILE).write_text(text)
 
     assert "schemas/streams.yaml" in refusal(folder)
 

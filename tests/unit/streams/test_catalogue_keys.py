@@ -7,16 +7,14 @@ from typing import Any
 import jsonschema
 import yaml
 
-from messaging.streams import catalogue_editor, catalogue_keys
+from messaging.streams.catalogue import editor, keys
 
 SCHEMAS = Path(__file__).resolve().parents[3] / "schemas"
 
 
 def test_committed_json_schema_matches_the_keys() -> None:
     """If this fails, run `messaging docs`."""
-    assert (SCHEMAS / "streams.schema.json").read_text() == json.dumps(
-        catalogue_editor.json_schema(), indent=2
-    ) + "\n"
+    assert (SCHEMAS / "streams.schema.json").read_text() == json.dumps(editor.json_schema(), indent=2) + "\n"
 
 
 def allows(schema: dict[str, Any], value: Any) -> bool:
@@ -25,7 +23,7 @@ def allows(schema: dict[str, Any], value: Any) -> bool:
 
 def test_json_schema_accepts_the_projects_catalogue_and_rejects_invalid_entries() -> None:
     ours = yaml.safe_load((SCHEMAS / "streams.yaml").read_text())
-    schema = catalogue_editor.json_schema()
+    schema = editor.json_schema()
 
     assert allows(schema, ours)
     for key, wrong in (("volume", "huge"), ("owner", 7), ("key", "text"), ("unknown", "x"), ("value", None)):
@@ -34,7 +32,7 @@ def test_json_schema_accepts_the_projects_catalogue_and_rejects_invalid_entries(
 
 
 def test_every_key_has_a_description_and_allowed_values() -> None:
-    waiting = list(catalogue_keys.CATALOGUE)
+    waiting = list(keys.CATALOGUE)
     for key in waiting:
         assert key.means
         assert key.rule.allowed

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from messaging.operations.schema_files import SchemaFiles
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import changed, refusal
 
 TEXT = {"type": "string"}
@@ -29,7 +29,7 @@ def declare(tmp_path):
         shared = others if shared is None else shared
         types = {name: {"owner": "lab", "compatibility": "NONE"} for name in shared}
         streams = {"doors": changed("value", value=value)}
-        (folder / catalogue.FILE).write_text(yaml.safe_dump({"streams": streams, "types": types}))
+        (folder / loading.FILE).write_text(yaml.safe_dump({"streams": streams, "types": types}))
         return folder
 
     return write
@@ -111,7 +111,7 @@ def test_a_proto_folder_is_one_fault_that_says_what_to_move(declare):
 
     assert "1 fault" in message
     assert "Move the contents of schemas/proto/ into schemas/" in message
-    assert catalogue.load(declare(files)).streams
+    assert loading.load(declare(files)).streams
 
 
 def using(name, other):
@@ -150,7 +150,7 @@ def test_files_that_types_lacks_are_one_fault_with_the_lines_to_add(declare, fil
     assert "1 fault" in message
     advised = yaml.safe_load("\n".join(line for line in message.splitlines() if line.startswith("    ")))
     assert [*advised] == [*files][1:]
-    assert catalogue.load(declare(files, shared=advised)).streams
+    assert loading.load(declare(files, shared=advised)).streams
 
 
 def test_a_missing_id_is_one_fault(declare):

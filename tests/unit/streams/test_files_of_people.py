@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from messaging.streams import catalogue, schema_history, stream_docs
+from messaging.streams import schema_history, stream_docs
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY, refusal, write
 
 if TYPE_CHECKING:
@@ -33,22 +34,22 @@ def test_unusual_valid_schema_is_loaded_recorded_and_documented(
     (folder / file).write_text(json.dumps(schema))
     write(folder, {"case": ENTRY | {"key": file, "value": file}, "others": ENTRY})
 
-    loaded = catalogue.load(folder)
+    loaded = loading.load(folder)
 
     key, value = loaded.streams[0].subjects
     assert json.loads(value.schema.text) == schema == json.loads(key.schema.text)
     schema_history.record(folder, value, 1)
-    assert catalogue.load(folder) == loaded
+    assert loading.load(folder) == loaded
     assert f"`{value.name}`" in stream_docs.generate(loaded)["docs/streams/README.md"]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_files_with_a_byte_order_mark_are_accepted(folder: Path, encoding: str) -> None:
     write(folder, {"readings": ENTRY})
-    for file in ("readings.avsc", catalogue.FILE):
+    for file in ("readings.avsc", loading.FILE):
         (folder / file).write_bytes((folder / file).read_text().encode(encoding))
 
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     assert json.loads(stream.subjects[0].schema.text)["name"] == "Reading"
     recorded = schema_history.record(folder, stream.subjects[0], 1)
@@ -94,7 +95,7 @@ def test_a_shared_type_that_cannot_be_read_is_the_only_fault(folder: Path) -> No
     text = json.dumps(
         {"types": {"unit.avsc": {"owner": "a", "compatibility": "FULL"}}, "streams": {"readings": ENTRY}}
     )
-    (folder / catalogue.FILE).write_text(text)
+    (folder / loading.FILE).write_text(text)
 
     message = refusal(folder)
 

@@ -7,7 +7,8 @@ import pytest
 import yaml
 
 from messaging.errors import MessagingError
-from messaging.streams import catalogue, stream_docs, topics
+from messaging.streams import stream_docs, topics
+from messaging.streams.catalogue import loading
 from messaging.texts.documents import DocumentError, read_yaml_with_lines
 from tests.unit.streams.catalogues import ENTRY, TOPIC, refusal, save
 
@@ -30,7 +31,7 @@ def test_path_that_fits_two_files_is_refused_with_a_spelling_for_each(folder, pa
     assert [file for _, file in advice] == ["teams/readings.avsc", "readings.avsc"]
     for written, file in advice:
         write(written)
-        loaded = catalogue.load(folder)
+        loaded = loading.load(folder)
         subjects = loaded.types or [subject for subject in loaded.subjects if subject.name == f"own-{part}"]
         assert subjects[0].file == file
 
@@ -41,7 +42,7 @@ def test_include_from_another_folder_is_one_fault_with_the_right_spelling(folder
     _, fault = refusal(folder).splitlines()
 
     save(folder, {"streams.yaml": ROOT | {"include": re.findall(r"[ '](teams/\S+yaml)", fault)}})
-    assert catalogue.load(folder).topics
+    assert loading.load(folder).topics
 
 
 @pytest.mark.parametrize(
@@ -77,7 +78,7 @@ def test_advice_on_defaults_in_a_teams_file_works(folder):
     key, merge = re.findall(r"`([^`]*[&*]defaults)`", refusal(folder))
 
     save(folder, {"teams/a.yaml": f"{key} {shared}topics:\n  a:\n    {merge}\n"})
-    assert catalogue.load(folder).topics[0].owner == TOPIC["owner"]
+    assert loading.load(folder).topics[0].owner == TOPIC["owner"]
 
 
 @pytest.mark.parametrize(
@@ -129,12 +130,12 @@ def test_topic_that_the_cluster_cannot_have_is_refused_with_its_own_file(folder)
     cluster = topics.TopicConstraints(brokers=1, replication_factor=1, min_insync_replicas=1)
 
     with pytest.raises(MessagingError, match=r"fewer in schemas/teams/a\.yaml$"):
-        topics.plan(catalogue.load(folder).entries, "dev", cluster)
+        topics.plan(loading.load(folder).entries, "dev", cluster)
 
 
 def test_generated_pages_link_only_to_files_that_every_project_has(folder):
     save(folder, {"streams.yaml": {"streams": {"readings": ENTRY}}})
-    generated = stream_docs.generate(catalogue.load(folder))
+    generated = stream_docs.generate(loading.load(folder))
     save(folder.parent, generated)
     pages = (text for name, text in generated.items() if name.endswith(".md"))
     links = {link for text in pages for link in re.findall(r"\]\(([^)#]+)", text)}

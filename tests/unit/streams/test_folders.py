@@ -11,8 +11,9 @@ from messaging.client import InvalidMessage
 from messaging.client.testing import FakeProducer
 from messaging.operations.schema_files import SchemaFiles
 from messaging.registry.check import subject_from_inputs, subject_to_inputs
-from messaging.streams import catalogue, schema_history
+from messaging.streams import schema_history
 from messaging.streams.arguments import read_stream
+from messaging.streams.catalogue import loading
 from tests.schema_cases.folders import CASES, FOLDER
 from tests.support.device_payloads import ARRIVED, Routed
 from tests.unit.streams.catalogues import ENTRY, refusal
@@ -41,7 +42,7 @@ def write(tmp_path):
         for name, content in files.items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_text(content if isinstance(content, str) else json.dumps(content, indent=1))
-        (folder / catalogue.FILE).write_text(yaml.safe_dump(document))
+        (folder / loading.FILE).write_text(yaml.safe_dump(document))
         return folder
 
     return write
@@ -68,7 +69,7 @@ def test_a_value_is_checked_against_the_shared_files_in_other_folders(topic):
 
 
 def test_no_reference_has_a_slash_and_no_file_an_id_because_confluent_would_resolve_them_elsewhere():
-    loaded = catalogue.load(FOLDER)
+    loaded = loading.load(FOLDER)
 
     assert {type_.name for type_ in loaded.types} == {
         *("core.v1.iso_codes.json", "core.v1.money.json", "core.v1.note.json", "level.json"),
@@ -85,7 +86,7 @@ def test_files_outside_folders_keep_their_ids_with_a_remark(write):
         {"v.json": using("./geo.json") | {"$id": "https://schemas.invalid/v.json"}, "geo.json": GEO}
     )
 
-    type_, value = catalogue.load(folder).subjects
+    type_, value = loading.load(folder).subjects
 
     assert all("$id" in json.loads(subject.schema.text) for subject in (type_, value))
     assert any("`$id`" in remark for remark in value.language.remarks(value.schema))
@@ -95,7 +96,7 @@ def test_git_and_the_state_give_the_same_schemas_back(tree):
     assert record(tree)
 
     assert not record(tree)
-    for subject in catalogue.load(tree).subjects:
+    for subject in loading.load(tree).subjects:
         assert subject_from_inputs(subject_to_inputs(subject)).resolved_schema() == subject.resolved_schema()
 
 
@@ -108,8 +109,8 @@ def test_a_breaking_change_two_folders_away_is_refused_for_the_stream(tree):
 
 
 def test_the_advised_lines_name_all_files_that_a_tree_needs(tree):
-    expected = catalogue.load(tree).types
-    file = tree / catalogue.FILE
+    expected = loading.load(tree).types
+    file = tree / loading.FILE
     streams = "streams:" + file.read_text().partition("streams:")[2]
     file.write_text(streams)
     for name in ("geo/v1/._Place.avsc", "core/.DS_Store", "core/v1/._money.json"):
@@ -118,7 +119,7 @@ def test_the_advised_lines_name_all_files_that_a_tree_needs(tree):
     lines = re.findall(r"(?m)^    .*$", refusal(tree))
 
     file.write_text("\n".join((streams, "types:", *lines)))
-    assert {type_.name: type_ for type_ in catalogue.load(tree).types} == {t.name: t for t in expected}
+    assert {type_.name: type_ for type_ in loading.load(tree).types} == {t.name: t for t in expected}
 
 
 def test_of_two_files_that_define_a_type_the_nearer_one_is_advised(write):
@@ -126,7 +127,7 @@ def test_of_two_files_that_define_a_type_the_nearer_one_is_advised(write):
     files = {"v2/user.avsc": user, "v1/r.avsc": RECORD, "v2/r.avsc": RECORD}
 
     assert re.findall(r"(?m)^    (\S+):", refusal(write(files, {}))) == ["v2/r.avsc"]
-    assert catalogue.load(write(files, {"v1/r.avsc": {}}))
+    assert loading.load(write(files, {"v1/r.avsc": {}}))
 
 
 def test_the_advice_names_both_files_that_define_a_type_differently(write):
@@ -151,7 +152,7 @@ def test_the_bridge_fills_fields_that_come_from_all_of(write):
     files = {"a/v.json": {"allOf": [{"$ref": "envelope.json"}, body]}, "a/envelope.json": envelope}
     mqtt = {"topic": "d/{device}", "field": "n", "arrivalTime": "at"}
 
-    (stream,) = catalogue.load(write(files, mqtt=mqtt)).streams
+    (stream,) = loading.load(write(files, mqtt=mqtt)).streams
 
     assert Routed.of(stream).values("1.5") == [{"device": "a", "at": ARRIVED, "n": 1.5}]
 
@@ -232,7 +233,7 @@ def test_a_file_outside_folders_whose_name_is_no_url_needs_a_subject(write):
     files = {"v.json": using("my%20geo.json"), "my geo.json": GEO}
 
     assert "`subject:" in refusal(write(files))
-    assert catalogue.load(write(files, {"my geo.json": {"subject": "geo.json"}}))
+    assert loading.load(write(files, {"my geo.json": {"subject": "geo.json"}}))
 
 
 def test_a_ref_to_an_id_that_two_files_have_is_refused(write):
@@ -296,13 +297,13 @@ def test_the_refusal_of_a_key_in_another_language_names_the_raw_key(write, file)
 def test_a_pinned_file_in_a_folder_keeps_its_id(write):
     files = {"v.json": using("a/geo.json"), "a/geo.json": GEO}
 
-    ((type_, pin),) = catalogue.load(write(files, {"a/geo.json": {"subject": "geo", "version": 2}})).pinned
+    ((type_, pin),) = loading.load(write(files, {"a/geo.json": {"subject": "geo", "version": 2}})).pinned
 
     assert (pin.subject, json.loads(type_.schema.text)["$id"]) == ("geo", GEO["$id"])
 
 
 def test_a_program_gets_the_catalogues_subjects_if_it_names_the_types_by_their_paths():
-    loaded = catalogue.load(FOLDER)
+    loaded = loading.load(FOLDER)
     files = [type_.file for type_ in loaded.types if type_.file.endswith(".json")]
     types = [{"schema": FOLDER / file, "name": file} for file in files]
     args = {"owner": "lab", "purpose": "Sales.", "value": FOLDER / "events/v1/sale.json", "types": types}

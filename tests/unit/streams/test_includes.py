@@ -9,18 +9,19 @@ from messaging.operations.importing import project_files
 from messaging.operations.importing.topics import Import
 from messaging.operations.schema_files import SchemaFiles
 from messaging.report import base_schemas
-from messaging.streams import catalogue, catalogue_warnings
+from messaging.streams.catalogue import loading
+from messaging.streams.catalogue import warnings as catalogue_warnings
 from tests.unit.streams.catalogues import ENTRY, TOPIC, evolve, refusal, save
 
 ROOT = {"include": ["teams/*.yaml"], "streams": {"readings": ENTRY}}
 
 
 def names(folder):
-    return [entry.name for entry in catalogue.load(folder).entries]
+    return [entry.name for entry in loading.load(folder).entries]
 
 
 def warnings(folder):
-    return catalogue_warnings.find(catalogue.load(folder), folder, folder.parent)
+    return catalogue_warnings.find(loading.load(folder), folder, folder.parent)
 
 
 def test_an_entry_is_the_same_in_every_file(folder):
@@ -31,11 +32,11 @@ def test_an_entry_is_the_same_in_every_file(folder):
     }
     root = {"include": ["**/*.yaml"], "defaults": {"settings": {"segment.ms": 60_000}}}
     save(folder, {"streams.yaml": root | parts})
-    before = catalogue.load(folder)
+    before = loading.load(folder)
 
     save(folder, {"streams.yaml": root, "teams/a/b.yaml": parts, "teams/empty.yaml": "# nothing yet\n"})
 
-    assert catalogue.load(folder) == before
+    assert loading.load(folder) == before
 
 
 @pytest.mark.parametrize(
@@ -157,7 +158,7 @@ def test_an_import_knows_included_entries_and_takes_no_defaults(folder):
 
     project_files.write(folder, Import(topics={"found": TOPIC}), "shop")
 
-    assert catalogue.load(folder).topics[0].settings == {}
+    assert loading.load(folder).topics[0].settings == {}
 
 
 def test_a_pull_request_cannot_hide_a_breaking_change_by_moving_the_stream(tmp_path):
@@ -195,9 +196,9 @@ def test_an_import_of_an_entry_of_other_stacks_says_how_this_stack_gets_it(folde
     root = {"stacks": {"staging": "prod"}, "streams": {"readings": ENTRY}}
     save(folder, {"streams.yaml": root | {"topics": {"orders": TOPIC | {"stacks": ["prod"]}}}})
 
-    (remark,) = project_files.left_out(catalogue.load(folder), "", "staging", "prod")
+    (remark,) = project_files.left_out(loading.load(folder), "", "staging", "prod")
     save(folder, {"streams.yaml": root | {"topics": {"orders": TOPIC | {"stacks": ["prod", "staging"]}}}})
 
     assert remark.startswith("orders ")
     assert "add staging to that list" in remark
-    assert not project_files.left_out(catalogue.load(folder), "", "staging", "prod")
+    assert not project_files.left_out(loading.load(folder), "", "staging", "prod")

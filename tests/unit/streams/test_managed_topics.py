@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from messaging.streams import catalogue, rights
+from messaging.streams import rights
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY, refusal
 from tests.unit.streams.test_service_rights import granted, write
 
@@ -24,7 +25,7 @@ def test_manage_gives_topics_under_the_prefix_and_the_services_groups_and_transa
 def test_adding_manage_takes_no_right_from_a_producer_of_an_earlier_release(folder):
     def rules(entry):
         write(folder, {"app": {"produce": ["app-*"]} | entry})
-        loaded = catalogue.load(folder)
+        loaded = loading.load(folder)
         return {*rights.rules(loaded.entries, {"app": "app"}, loaded.services, wide={"app"})}
 
     assert rules({}) < rules(APP["app"])
@@ -61,7 +62,7 @@ def test_the_advised_longer_prefix_fits_beside_streams_longer_names_and_readers(
 
     write(folder, others | {"sensor": {"manage": ["sensor-app-*"]}})
 
-    assert len(catalogue.load(folder).services) == 3
+    assert len(loading.load(folder).services) == 3
 
 
 @pytest.mark.parametrize(
@@ -82,10 +83,10 @@ def test_names_that_an_application_brings_are_refused_with_a_way_on(folder, serv
 def test_the_advised_prefix_is_free(folder):
     def declare(prefix):
         document = {"streams": {"counter-app-out": ENTRY}, "services": {"counter": {"manage": [prefix]}}}
-        (folder / catalogue.FILE).write_text(json.dumps(document))
+        (folder / loading.FILE).write_text(json.dumps(document))
 
     declare("counter-app-*")
     assert "counter-streams-* with application.id=counter-streams. Offsets and state" in refusal(folder)
 
     declare("counter-streams-*")
-    assert catalogue.load(folder).services
+    assert loading.load(folder).services

@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from messaging.streams import catalogue, model
+from messaging.streams import model
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY, changed, write
 
 if TYPE_CHECKING:
@@ -21,7 +22,7 @@ def topics(stream: StreamEntry, environment: str = "prod", *, minimum: int = 2) 
 
 
 def test_the_projects_own_catalogue_has_seven_streams_and_35_topics() -> None:
-    ours = catalogue.load(SCHEMAS).streams
+    ours = loading.load(SCHEMAS).streams
 
     names = [topic.name for stream in ours for topic in topics(stream, "dev")]
     assert [stream.name for stream in ours] == [
@@ -40,7 +41,7 @@ def test_the_projects_own_catalogue_has_seven_streams_and_35_topics() -> None:
 def test_the_projects_own_streams_have_the_size_of_their_environment(
     environment: str, partitions: int, days: int
 ) -> None:
-    for stream in catalogue.load(SCHEMAS).streams:
+    for stream in loading.load(SCHEMAS).streams:
         own, *dlq = topics(stream, environment)
 
         assert own.config["retention.ms"] == str(days * DAY_MS)
@@ -50,7 +51,7 @@ def test_the_projects_own_streams_have_the_size_of_their_environment(
 
 
 def test_sensor_data_schema_keeps_its_released_name_and_fields() -> None:
-    sensor_data = catalogue.load(SCHEMAS).streams[0]
+    sensor_data = loading.load(SCHEMAS).streams[0]
 
     _, subject = sensor_data.subjects
     schema = json.loads(subject.schema.text)
@@ -70,7 +71,7 @@ def test_sensor_data_schema_keeps_its_released_name_and_fields() -> None:
 def test_a_stream_becomes_its_topic_and_four_dead_letter_queues(folder: Path) -> None:
     write(folder, {"readings": ENTRY})
 
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     assert [topic.name for topic in topics(stream)] == [
         "readings",
@@ -83,7 +84,7 @@ def test_a_stream_becomes_its_topic_and_four_dead_letter_queues(folder: Path) ->
 
 def test_topic_and_dead_letter_queue_get_explicit_settings(folder: Path) -> None:
     write(folder, {"readings": ENTRY})
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     own, dlq, *_ = topics(stream)
 
@@ -105,7 +106,7 @@ def test_topic_and_dead_letter_queue_get_explicit_settings(folder: Path) -> None
 
 def test_high_volume_stream_sets_segment_ms_only_on_its_queues(folder: Path) -> None:
     write(folder, {"readings": changed("volume", value="high")})
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     own, dlq, *_ = topics(stream, "dev", minimum=1)
 
@@ -116,13 +117,13 @@ def test_high_volume_stream_sets_segment_ms_only_on_its_queues(folder: Path) -> 
 def test_a_key_with_a_schema_has_a_subject_too(folder: Path) -> None:
     write(folder, {"readings": changed("key", value="readings.avsc")})
 
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     assert [subject.name for subject in stream.subjects] == ["readings-key", "readings-value"]
 
 
 def test_every_type_and_field_of_the_projects_schemas_has_a_doc() -> None:
-    for subject in catalogue.load(SCHEMAS).subjects:
+    for subject in loading.load(SCHEMAS).subjects:
         for name, type_ in subject.schema.types.items():
             assert type_["doc"], f"{subject.file}: {name}"
             for field in type_.get("fields", ()):
@@ -131,7 +132,7 @@ def test_every_type_and_field_of_the_projects_schemas_has_a_doc() -> None:
 
 def test_compacted_stream_has_no_retention_and_its_queues_are_not_compacted(folder: Path) -> None:
     write(folder, {"readings": ENTRY | {"cleanup": "compact"}})
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     own, dlq, *_ = topics(stream)
 
@@ -144,7 +145,7 @@ def test_a_stream_may_state_further_settings_of_its_own_topic(folder: Path) -> N
     write(
         folder, {"readings": ENTRY | {"settings": {"max.message.bytes": 2_000_000, "segment.ms": "3600000"}}}
     )
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     own, dlq, *_ = topics(stream)
 
@@ -170,7 +171,7 @@ def test_topic_setting_is_normalized_to_kafkas_spelling(
     folder: Path, name: str, stated: object, kept: str
 ) -> None:
     write(folder, {"readings": ENTRY | {"settings": {name: stated}}})
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     assert topics(stream)[0].config[name] == kept
 
@@ -183,7 +184,7 @@ def test_size_limit_of_queues_leaves_room_for_dead_letter_headers(
     folder: Path, stated: int | None, least: int
 ) -> None:
     write(folder, {"pictures": ENTRY | {"settings": {"max.message.bytes": stated} if stated else {}}})
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     own, *dlq = topics(stream)
 
@@ -193,7 +194,7 @@ def test_size_limit_of_queues_leaves_room_for_dead_letter_headers(
 
 def test_replicas_of_a_stream_override_the_environments_default(folder: Path) -> None:
     write(folder, {"readings": changed("environments", "prod", "replicas", value=2)})
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     assert {topic.replication_factor for topic in topics(stream, "prod")} == {2}
     assert {topic.replication_factor for topic in topics(stream, "dev")} == {3}
@@ -201,7 +202,7 @@ def test_replicas_of_a_stream_override_the_environments_default(folder: Path) ->
 
 def test_quota_is_converted_to_kafkas_byte_rate(folder: Path) -> None:
     write(folder, {"readings": ENTRY | {"quotas": {"gateway": {"produce": "5m"}}}})
-    (stream,) = catalogue.load(folder).streams
+    (stream,) = loading.load(folder).streams
 
     assert [(quota.client, quota.config) for quota in stream.quotas] == [
         ("gateway", {"producer_byte_rate": "5242880"})

@@ -6,7 +6,8 @@ import pytest
 import yaml
 
 from messaging.errors import MessagingError
-from messaging.streams import catalogue, model
+from messaging.streams import model
+from messaging.streams.catalogue import loading
 from messaging.streams.topics import TopicConstraints, plan
 from tests.unit.streams.catalogues import ENTRY, changed, refusal
 
@@ -19,10 +20,10 @@ THREE_BROKERS = TopicConstraints(brokers=3, replication_factor=3, min_insync_rep
 
 
 def load(folder: Path, **content: Any) -> model.Catalogue:
-    (folder / catalogue.FILE).write_text(yaml.safe_dump(content))
+    (folder / loading.FILE).write_text(yaml.safe_dump(content))
     if "streams" not in content:
         (folder / "readings.avsc").unlink()
-    return catalogue.load(folder)
+    return loading.load(folder)
 
 
 def size(**values: Any) -> dict[str, Any]:
@@ -66,7 +67,7 @@ def test_retention_forever_becomes_minus_one(folder: Path) -> None:
 
 @pytest.mark.parametrize("name", ["..", "a b", "a/b", "ä", "x" * 250])
 def test_a_name_that_kafka_refuses_is_refused(folder: Path, name: str) -> None:
-    with pytest.raises(catalogue.CatalogueError, match="name for a topic"):
+    with pytest.raises(loading.CatalogueError, match="name for a topic"):
         load(folder, topics={name: PLAIN})
 
 
@@ -96,7 +97,7 @@ def test_a_name_that_kafka_refuses_is_refused(folder: Path, name: str) -> None:
 def test_conflicting_or_incomplete_entries_are_refused(
     folder: Path, content: dict[str, Any], words: str
 ) -> None:
-    (folder / catalogue.FILE).write_text(yaml.safe_dump(content))
+    (folder / loading.FILE).write_text(yaml.safe_dump(content))
 
     assert words in refusal(folder)
 
@@ -140,7 +141,7 @@ def test_a_stream_has_any_name_that_kafka_allows(folder: Path, name: str) -> Non
 @pytest.mark.parametrize("name", ["0x1F", "on", "null", "1_000", "1.10"])
 def test_a_name_that_yaml_would_change_needs_quotes(folder: Path, name: str) -> None:
     text = yaml.safe_dump({"streams": {"NAME": ENTRY}})
-    (folder / catalogue.FILE).write_text(text.replace("NAME", name))
+    (folder / loading.FILE).write_text(text.replace("NAME", name))
 
     assert f"streams.{name} is read by YAML as" in refusal(folder)
 

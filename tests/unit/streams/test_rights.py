@@ -1,4 +1,4 @@
-from components.plan import platform
+from messaging.components.plan import platform
 from messaging.streams import rights
 from messaging.streams.model import Catalogue, StreamEntry
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from messaging.operations.schema_files import SchemaFiles
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY, evolve, refusal, write
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ def test_recorded_schema_is_not_checked_again_under_a_stricter_level(folder: Pat
     record_version(folder, 2)
     write(folder, {"readings": ENTRY | {"compatibility": "FULL"}})
 
-    assert catalogue.load(folder).streams
+    assert loading.load(folder).streams
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_an_incompatible_rollback_is_recorded_with_a_warning(folder, caplog):
     assert SchemaFiles(folder.parent).record([])
 
     assert "goes back to version 1" in caplog.text
-    assert catalogue.load(folder).streams
+    assert loading.load(folder).streams
 
 
 def test_a_rollback_accepts_no_break(folder):
@@ -82,8 +82,8 @@ def test_a_rollback_accepts_no_break(folder):
     assert "cannot read what version 2 wrote" in refusal(folder)
 
     evolve(folder, recorded, ["long", "string"])
-    assert catalogue.load(folder).streams
+    assert loading.load(folder).streams
     evolve(folder, recorded, "long", "NONE")
     assert SchemaFiles(folder.parent).record([])
     evolve(folder, [*recorded, "long"], "double")
-    assert catalogue.load(folder).streams
+    assert loading.load(folder).streams

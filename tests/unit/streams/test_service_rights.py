@@ -3,19 +3,21 @@
 import pytest
 import yaml
 
-from messaging.streams import catalogue, catalogue_warnings, rights
+from messaging.streams import rights
+from messaging.streams.catalogue import loading
+from messaging.streams.catalogue import warnings as catalogue_warnings
 from tests.unit.streams.catalogues import ENTRY, refusal
 
 
 def write(folder, services):
     entry = ENTRY | {"deadLetters": {"queues": "general"}}
     streams = {"sensor-a": entry, "other": entry | {"access": {"consume": ["reader"]}}}
-    (folder / catalogue.FILE).write_text(yaml.safe_dump({"streams": streams, "services": services}))
+    (folder / loading.FILE).write_text(yaml.safe_dump({"streams": streams, "services": services}))
 
 
 def granted(folder, name, entry):
     write(folder, {name: entry})
-    loaded = catalogue.load(folder)
+    loaded = loading.load(folder)
     return rights.rules(loaded.entries, {name: name}, loaded.services)
 
 
@@ -59,15 +61,15 @@ def test_an_inspector_can_commit_offsets_only_in_its_own_groups(folder, depth, g
 
 
 def test_a_catalogue_may_have_only_services(tmp_path):
-    (tmp_path / catalogue.FILE).write_text("services: { app: { consume: [from-flink] } }")
+    (tmp_path / loading.FILE).write_text("services: { app: { consume: [from-flink] } }")
 
-    assert rights.services_in(catalogue.load(tmp_path)) == ["app"]
+    assert rights.services_in(loading.load(tmp_path)) == ["app"]
 
 
 def test_a_foreign_name_that_is_nearly_a_declared_one_gets_a_warning(folder):
     write(folder, {"app": {"consume": ["Sensor-a", "sensr-a", "sensor-a", "from-flink", "sensor-a*"]}})
 
-    warnings = catalogue_warnings.find(catalogue.load(folder), folder, folder)
+    warnings = catalogue_warnings.find(loading.load(folder), folder, folder)
 
     assert [text.split()[4] for text in warnings if "sensor-a?" in text] == ["Sensor-a,", "sensr-a,"]
     assert len(warnings) == 2
@@ -76,7 +78,7 @@ def test_a_foreign_name_that_is_nearly_a_declared_one_gets_a_warning(folder):
 @pytest.mark.parametrize(("name", "is_refused"), [("count", False), ("counter-totals", True)])
 def test_a_managed_prefix_may_not_cover_a_topic_that_another_service_writes(folder, name, is_refused):
     write(folder, {"counter": {"manage": ["counter-*"]}, "app": {"produce": [name]}})
-    reader = catalogue.CatalogueReader(folder)
+    reader = loading.CatalogueReader(folder)
 
     reader.catalogue()
 
@@ -113,6 +115,6 @@ def test_loading_a_wrong_service_names_one_fault(folder, services, words):
 
 
 def test_loading_broken_yaml_names_only_the_line_of_the_mistake(folder):
-    (folder / catalogue.FILE).write_text("services:\n  app:\n    consume: [*]\n")
+    (folder / loading.FILE).write_text("services:\n  app:\n    consume: [*]\n")
 
     assert "streams.yaml:3: cannot be read: column" in refusal(folder)

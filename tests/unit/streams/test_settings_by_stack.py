@@ -6,8 +6,9 @@ import pytest
 from jsonschema import Draft7Validator
 
 from messaging.errors import MessagingError
-from messaging.streams import catalogue, catalogue_stacks, model, stream_docs, topics
+from messaging.streams import model, stream_docs, topics
 from messaging.streams.arguments import read_stream
+from messaging.streams.catalogue import loading, stacks
 from messaging.streams.devices.route import Route
 from tests.unit.streams.catalogues import ENTRY, TOPIC, refusal, save
 
@@ -28,7 +29,7 @@ def write(folder, own=None, *, base=ENTRY, defaults=None, **by_stack):
 
 def entry_in(folder, stack):
     environment = "dev" if stack == "dev" else "prod"
-    return catalogue_stacks.for_stack(catalogue.load(folder), stack, environment).entries[0], environment
+    return stacks.for_stack(loading.load(folder), stack, environment).entries[0], environment
 
 
 def configs(folder, stack):
@@ -88,7 +89,7 @@ def test_wrong_setting_of_an_environment_is_one_fault(folder, wrong):
 
 def test_generated_files_know_the_settings_of_stacks(folder):
     document = write(folder, {"flush.ms": 1}, dev={LIMIT: 2000}, staging={LIMIT: "unset"})
-    generated = stream_docs.generate(catalogue.load(folder))
+    generated = stream_docs.generate(loading.load(folder))
     editor = Draft7Validator(json.loads(generated["schemas/streams.schema.json"]))
 
     assert f"| `{LIMIT}` | 2000 | not set | not set |" in generated[stream_docs.STREAMS_PAGE]

@@ -14,7 +14,8 @@ from messaging.registry import check
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.registry.subject import Pin
-from messaging.streams import catalogue, schema_history
+from messaging.streams import schema_history
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY, refusal, write
 
 if TYPE_CHECKING:
@@ -41,7 +42,7 @@ def write_shared(folder: Path, **changes: Any) -> None:
     )
     entry = {"owner": "telemetry", "compatibility": "FULL"}
     document = {"types": dict.fromkeys(["range.avsc", "unit.avsc"], entry), "streams": {"readings": ENTRY}}
-    (folder / catalogue.FILE).write_text(yaml.safe_dump(document | changes))
+    (folder / loading.FILE).write_text(yaml.safe_dump(document | changes))
 
 
 def test_subjects_are_sorted_after_the_types_that_they_reference(
@@ -49,7 +50,7 @@ def test_subjects_are_sorted_after_the_types_that_they_reference(
 ) -> None:
     write_shared(folder)
 
-    loaded = catalogue.load(folder)
+    loaded = loading.load(folder)
 
     assert [subject.name for subject in loaded.subjects] == [
         "com.example.Unit",
@@ -77,7 +78,7 @@ def test_a_shared_type_without_a_namespace_can_be_used_inside_a_namespace(folder
     (folder / file).write_text(json.dumps(SHARED["unit.avsc"] | {"name": "Unit"}))
 
     record_all(folder)
-    loaded = catalogue.load(folder)
+    loaded = loading.load(folder)
 
     assert [subject.name for subject in loaded.subjects] == ["Unit", "com.example.Range", "readings-value"]
     assert set(loaded.subjects[-1].resolved_schema().types) == {"Unit", "com.example.Range", "Reading"}
@@ -108,7 +109,7 @@ def change_range(folder: Path, *, stream: str) -> None:
 
 def record_all(folder: Path) -> None:
     """Records each schema that is not recorded yet, as `messaging schema record` does."""
-    loaded = catalogue.load(folder)
+    loaded = loading.load(folder)
     for subject in loaded.subjects:
         recorded = schema_history.versions(folder, subject.name)
         if not schema_history.is_recorded(subject, recorded):
@@ -239,7 +240,7 @@ def test_pinned_type_is_referenced_at_its_version_and_must_match_the_registry(
     write_shared(
         folder, types={"range.avsc": own, "unit.avsc": own | {"subject": "units-value", "version": 1}}
     )
-    range_, _ = catalogue.load(folder).subjects
+    range_, _ = loading.load(folder).subjects
     wanted = check.subject_from_inputs(subject_to_inputs(range_))
 
     with closing(RegistryClient(registry.url)) as client:

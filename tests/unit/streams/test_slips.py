@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from messaging.config import rules
-from messaging.streams.catalogue import CatalogueReader
-from messaging.streams.catalogue_keys import CATALOGUE, SETTINGS
+from messaging.streams.catalogue.keys import CATALOGUE, SETTINGS
+from messaging.streams.catalogue.loading import CatalogueReader
 from tests.support import slips
 from tests.unit.streams.catalogues import ENTRY, TOPIC
 

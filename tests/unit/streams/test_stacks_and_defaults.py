@@ -6,7 +6,8 @@ import pytest
 from jsonschema import Draft7Validator
 
 from messaging.errors import MessagingError
-from messaging.streams import catalogue, catalogue_stacks, catalogue_warnings, stream_docs
+from messaging.streams import stream_docs
+from messaging.streams.catalogue import loading, stacks, warnings
 from tests.unit.streams.catalogues import ENTRY, TOPIC, refusal, save
 
 DAY = 86_400_000
@@ -22,7 +23,7 @@ def write(folder, entry=ENTRY, **more):
 
 
 def of_stack(folder, stack, environment="prod"):
-    return catalogue_stacks.for_stack(catalogue.load(folder), stack, environment)
+    return stacks.for_stack(loading.load(folder), stack, environment)
 
 
 def size(folder, stack):
@@ -88,21 +89,21 @@ def test_a_stack_of_another_environment_than_the_catalogue_says_is_refused(folde
 def test_a_misspelled_stack_gets_a_warning_and_the_meant_one_is_refused(folder):
     write(folder, stacks={"stagin": "prod"})
     save(folder.parent, {"Pulumi.dev.yaml": "", "Pulumi.staging.yaml": ""})
-    loaded = catalogue.load(folder)
+    loaded = loading.load(folder)
 
-    assert len(catalogue_warnings.find(loaded, folder, folder.parent)) == 1
-    catalogue_stacks.refuse_misspelled(loaded, "staging", "prod", {"staging", "stagin"})
+    assert len(warnings.find(loaded, folder, folder.parent)) == 1
+    stacks.refuse_misspelled(loaded, "staging", "prod", {"staging", "stagin"})
     with pytest.raises(MessagingError, match="stagin"):
-        catalogue_stacks.refuse_misspelled(loaded, "staging", "prod", {"staging"})
+        stacks.refuse_misspelled(loaded, "staging", "prod", {"staging"})
 
 
 def test_a_short_entry_with_defaults_equals_the_long_one(folder):
     write(folder, topics={"plain": TOPIC})
-    long = catalogue.load(folder).entries
+    long = loading.load(folder).entries
 
     write(folder, SHORT, defaults=DEFAULTS, topics={"plain": {"purpose": TOPIC["purpose"]}})
 
-    assert catalogue.load(folder).entries == long
+    assert loading.load(folder).entries == long
 
 
 def test_what_an_entry_says_wins_over_every_default(folder):
@@ -145,7 +146,7 @@ def test_a_wrong_default_is_one_fault_at_its_own_line(folder):
 )
 def test_the_editors_schema_follows_the_stacks_and_defaults(folder, entry, more, is_valid):
     write(folder, **more)
-    schema = json.loads(stream_docs.generate(catalogue.load(folder))["schemas/streams.schema.json"])
+    schema = json.loads(stream_docs.generate(loading.load(folder))["schemas/streams.schema.json"])
 
     assert Draft7Validator(schema).is_valid(write(folder, entry, **more)) == is_valid
 
@@ -153,7 +154,7 @@ def test_the_editors_schema_follows_the_stacks_and_defaults(folder, entry, more,
 def test_the_page_of_streams_has_a_column_for_each_stack(folder):
     write(folder, ENTRY | {"stacks": ["staging"]})
 
-    page = stream_docs.generate(catalogue.load(folder))[stream_docs.STREAMS_PAGE]
+    page = stream_docs.generate(loading.load(folder))[stream_docs.STREAMS_PAGE]
 
     assert "| readings | telemetry | not deployed | not deployed | 6 partitions, 30d |" in page
 
@@ -197,6 +198,6 @@ def test_deleting_an_entry_that_some_stacks_keep_first_advises_the_stack(folder)
 def test_a_stack_without_a_file_is_not_told_to_take_the_name_of_an_environment(folder):
     write(folder, stacks={"dev-eu": "dev"})
 
-    (warning,) = catalogue_stacks.unknown_stacks(catalogue.load(folder), {"dev", "prod"})
+    (warning,) = stacks.unknown_stacks(loading.load(folder), {"dev", "prod"})
 
     assert "Did you mean" not in warning

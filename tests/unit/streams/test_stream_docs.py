@@ -10,12 +10,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
-from messaging.avro import schema
-from messaging.streams import catalogue, catalogue_keys, stream_docs
+from messaging.languages.avro import schema
+from messaging.streams import stream_docs
+from messaging.streams.catalogue import keys as catalogue_keys
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY
 
 ROOT = Path(__file__).resolve().parents[3]
-OURS = catalogue.load(ROOT / "schemas")
+OURS = loading.load(ROOT / "schemas")
 
 
 def test_committed_files_match_the_generated_ones() -> None:
@@ -77,9 +79,9 @@ def test_asyncapi_inlines_shared_types(tmp_path: Path) -> None:
     fields = [{"name": "unit", "type": "Unit"}, {"name": "other", "type": "Unit"}]
     (tmp_path / "readings.avsc").write_text(json.dumps({"type": "record", "name": "R", "fields": fields}))
     types = {"unit.avsc": {"owner": "a", "compatibility": "FULL"}}
-    (tmp_path / catalogue.FILE).write_text(json.dumps({"types": types, "streams": {"readings": ENTRY}}))
+    (tmp_path / loading.FILE).write_text(json.dumps({"types": types, "streams": {"readings": ENTRY}}))
 
-    channel = stream_docs.asyncapi(catalogue.load(tmp_path))["channels"]["readings"]
+    channel = stream_docs.asyncapi(loading.load(tmp_path))["channels"]["readings"]
 
     payload = channel["messages"]["R"]["payload"]["schema"]
     fastavro.schemaless_writer(io.BytesIO(), fastavro.parse_schema(payload), {"unit": "K", "other": "K"})

@@ -5,7 +5,7 @@ import re
 
 import yaml
 
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.unit.streams.catalogues import ENTRY, refusal, write
 
 
@@ -29,9 +29,9 @@ def test_the_advised_lines_name_all_types_that_are_used_and_no_others(folder):
     lines = re.findall(r"(?m)^    .*$", message)
     assert list(yaml.safe_load("\n".join(lines))) == ["place.avsc", "site.avsc"]
     (folder / "other.avsc").unlink()
-    file = folder / catalogue.FILE
+    file = folder / loading.FILE
     file.write_text("\n".join((file.read_text(), "types:", *lines)))
-    assert {type_.name for type_ in catalogue.load(folder).types} == {"lab.Place", "lab.Site"}
+    assert {type_.name for type_ in loading.load(folder).types} == {"lab.Place", "lab.Site"}
 
 
 def test_what_macos_leaves_beside_a_schema_is_ignored(folder):
@@ -41,4 +41,4 @@ def test_what_macos_leaves_beside_a_schema_is_ignored(folder):
     history.mkdir(parents=True)
     (history / ".DS_Store").touch()
 
-    assert catalogue.load(folder).streams
+    assert loading.load(folder).streams

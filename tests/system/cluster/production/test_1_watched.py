@@ -9,7 +9,7 @@ import requests
 import yaml
 from confluent_kafka import Producer
 
-from components.plan import monitoring_files
+from messaging.components.plan import monitoring_files
 from messaging.config.monitoring_settings import Receiver
 from tests.support import dashboards, site_images
 from tests.support.cluster import entry

@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 import docker
 import pytest
 
-from plugins.provider.resource import AS_OFFICIAL
+from messaging.plugins.provider.resource import AS_OFFICIAL
 from tests.system.deploy.plugins.driver import Driver
 from tests.system.deploy.plugins.small_image import small_image
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from plugins.provider.values import Values
+    from messaging.plugins.provider.values import Values
 
 
 @pytest.fixture(scope="session")

@@ -15,13 +15,13 @@ import grpc
 import pytest
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc, status_pb2
 
-from plugins.provider.values import from_struct, to_struct
+from messaging.plugins.provider.values import from_struct, to_struct
 from tests.support.harness import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from plugins.provider.values import Values
+    from messaging.plugins.provider.values import Values
 
 IS_OFFICIAL = os.environ.get("PLUGINS") == "official"
 """Whether the tests run against Pulumi's official plugins, as in `make parity`."""
@@ -59,7 +59,7 @@ class Driver:
     """Stands in for Pulumi's engine, with one plugin."""
 
     def __init__(self, package: str, config: Values) -> None:
-        command = [sys.executable, "-m", f"plugins.{package}"]
+        command = [sys.executable, "-m", f"messaging.plugins.{package}"]
         if IS_OFFICIAL:
             command = [shutil.which(f"pulumi-resource-{package}") or pytest.skip("not on PATH")]
         self.process = subprocess.Popen(

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from components.plan.blueprint import processors
+from messaging.components.plan.blueprint import processors
 from tests.support.closed_port import CLOSED_ADDRESS
 from tests.system.deploy.plugins.driver import Refused, ours_only
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     import docker
 
-    from plugins.provider.values import Values
+    from messaging.plugins.provider.values import Values
     from tests.system.deploy.plugins.driver import Driver
 
 

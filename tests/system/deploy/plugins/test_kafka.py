@@ -12,7 +12,8 @@ import pytest
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 
-from messaging.streams import catalogue, model
+from messaging.streams import model
+from messaging.streams.catalogue import loading
 from tests.support.closed_port import CLOSED_ADDRESS
 from tests.support.harness import wait_for
 from tests.support.site_images import images_in_use
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
     import docker
 
-    from plugins.provider.values import Values
+    from messaging.plugins.provider.values import Values
 
 
 PASSWORD = "correct horse battery"
@@ -198,7 +199,7 @@ def test_kafka_gives_settings_back_as_the_catalogue_writes_them(
     }
     write(tmp_path, entries)
     (tmp_path / "readings.avsc").write_text('{"type": "record", "name": "Reading", "fields": []}')
-    for stream in catalogue.load(tmp_path).streams:
+    for stream in loading.load(tmp_path).streams:
         topic, *_ = model.topics(stream, "dev", min_insync_replicas=1, replication_factor=1)
         inputs = {"name": topic.name, "partitions": 1, "replicationFactor": 1, "config": dict(topic.config)}
         created = kafka.create("Topic", inputs)

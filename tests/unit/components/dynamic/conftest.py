@@ -22,9 +22,9 @@ class Time:
 @pytest.fixture(autouse=True)
 def _new_run(monkeypatch):
     """Forgets what the providers' process keeps during one run."""
-    monkeypatch.setattr("components.dynamic.provider._run", {})
-    monkeypatch.setattr("components.dynamic.provider._last_reasons", {})
-    monkeypatch.setattr("components.dynamic.provider._shown", set())
+    monkeypatch.setattr("messaging.components.dynamic.provider._run", {})
+    monkeypatch.setattr("messaging.components.dynamic.provider._last_reasons", {})
+    monkeypatch.setattr("messaging.components.dynamic.provider._shown", set())
 
 
 @pytest.fixture(autouse=True)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.dynamic.provider import EmptyProvider, Refusal
+from messaging.components.dynamic.provider import EmptyProvider, Refusal
 from messaging.kafka.findings import with_stack
 
 

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from components.dynamic import provider
-from components.dynamic.backup_store import BackupStoreProvider
+from messaging.components.dynamic import provider
+from messaging.components.dynamic.backup_store import BackupStoreProvider
 from messaging.conventions import tokens
 from messaging.report.changes import Impact, changes
 from messaging.report.preview import SAME, UPDATE, Diagnostic, Step

@@ -4,9 +4,9 @@ from collections import defaultdict
 
 import pytest
 
-from components.dynamic import broker_gate, canary_report, restart_check, start_check
-from components.dynamic.provider import Refusal
-from messaging.engine.docker_engine import NoAnswerError
+from messaging.components.dynamic import broker_gate, canary_report, restart_check, start_check
+from messaging.components.dynamic.provider import Refusal
+from messaging.docker.docker_engine import NoAnswerError
 from messaging.kafka import cluster, observe
 from messaging.kafka.findings import Finding
 from messaging.kafka.protocol import NodeError

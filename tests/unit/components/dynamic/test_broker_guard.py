@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.dynamic.broker_guard import BrokerGuardProvider
-from components.dynamic.provider import Refusal
+from messaging.components.dynamic.broker_guard import BrokerGuardProvider
+from messaging.components.dynamic.provider import Refusal
 from messaging.kafka import cluster
 from messaging.kafka.availability import Partition
 from messaging.kafka.cluster import Broker, View

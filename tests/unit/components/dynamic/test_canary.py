@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from components.dynamic import existing
-from components.dynamic.canary import CanaryTopicProvider, ExistingCanaryTopicProvider
+from messaging.components.dynamic import existing
+from messaging.components.dynamic.canary import CanaryTopicProvider, ExistingCanaryTopicProvider
 from messaging.kafka import canary_topic, cluster
 from messaging.kafka.protocol import NodeError
 

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from components.dynamic.catalogue import CatalogueCheckProvider
-from components.dynamic.subject import SubjectProvider
+from messaging.components.dynamic.catalogue import CatalogueCheckProvider
+from messaging.components.dynamic.subject import SubjectProvider
 from tests.support.closed_port import CLOSED_URL
 
 NAME = "readings-value"

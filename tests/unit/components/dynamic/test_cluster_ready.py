@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.dynamic import gate
-from components.dynamic.provider import Refusal
+from messaging.components.dynamic import gate
+from messaging.components.dynamic.provider import Refusal
 from messaging.kafka import cluster
 from messaging.kafka.availability import Partition, Problems, Quorum
 from messaging.kafka.protocol import NodeError

@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.dynamic.cluster_settings import ClusterSettingsProvider
-from components.dynamic.provider import Refusal
+from messaging.components.dynamic.cluster_settings import ClusterSettingsProvider
+from messaging.components.dynamic.provider import Refusal
 from messaging.kafka.availability import Partition
 from messaging.report import by_hand
 from messaging.report.preview import Diagnostic

@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.dynamic import docker_drift
-from components.plan.host_requirements import HostFacts
+from messaging.components.dynamic import docker_drift
+from messaging.components.plan.host_requirements import HostFacts
 from messaging.conventions.naming import BUILT_FROM_LABEL, REPAIRING
 from messaging.errors import CommandError
 from messaging.stack import state

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.dynamic.identity import ClusterIdentityProvider
+from messaging.components.dynamic.identity import ClusterIdentityProvider
 from messaging.kafka import observe
 from messaging.kafka.availability import Partition, Quorum
 from messaging.kafka.cluster import Broker, View

@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.dynamic import existing
-from components.dynamic.existing import ExistingIdentityProvider, login_inputs, plugin_faults
+from messaging.components.dynamic import existing
+from messaging.components.dynamic.existing import ExistingIdentityProvider, login_inputs, plugin_faults
 from messaging.kafka import cluster as kafka
 from messaging.kafka import wanted_topics
 from messaging.kafka.protocol import AccessError

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 import docker.errors
 import pytest
 
-from components.dynamic import haproxy
-from components.dynamic.haproxy import RELOAD, LoadBalancerConfigProvider
-from components.dynamic.provider import Refusal
+from messaging.components.dynamic import haproxy
+from messaging.components.dynamic.haproxy import RELOAD, LoadBalancerConfigProvider
+from messaging.components.dynamic.provider import Refusal
 
 WANTED = {
     "container": "lb",

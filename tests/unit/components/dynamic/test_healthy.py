@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.dynamic import healthy, provider
-from components.dynamic.provider import Refusal
+from messaging.components.dynamic import healthy, provider
+from messaging.components.dynamic.provider import Refusal
 from tests.fakes import docker_api
 
 INPUTS = {"container": "registry-1", "containerId": "1", "dockerHost": ""}

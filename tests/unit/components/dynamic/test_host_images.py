@@ -4,9 +4,9 @@ from contextlib import contextmanager
 
 import pytest
 
-from components.dynamic import host_images, preflight_facts
-from components.dynamic.host_images import HostImagesProvider
-from messaging.engine.docker_engine import NoAnswerError
+from messaging.components.dynamic import host_images, preflight_facts
+from messaging.components.dynamic.host_images import HostImagesProvider
+from messaging.docker.docker_engine import NoAnswerError
 
 REMOTE = "ssh://ops@10.0.0.1"
 INPUTS = {"dockerHost": REMOTE, "images": ["i/kafka:1", "i/registry:1"], "previewing": True}

@@ -4,9 +4,9 @@ from contextlib import nullcontext
 
 import pytest
 
-from components.dynamic import identity
-from components.dynamic.identity import ClusterIdentityProvider, refusals
-from messaging.engine.docker_engine import NoAnswerError
+from messaging.components.dynamic import identity
+from messaging.components.dynamic.identity import ClusterIdentityProvider, refusals
+from messaging.docker.docker_engine import NoAnswerError
 
 FACTS = {
     "clusterId": "one",

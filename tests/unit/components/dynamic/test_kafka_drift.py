@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.dynamic import kafka_drift, stopped
+from messaging.components.dynamic import kafka_drift, stopped
 from messaging.kafka import cluster, stored_messages, wanted_topics
 from messaging.kafka.wanted_topics import Size
 from tests.fakes import docker_api

@@ -5,12 +5,12 @@ from dataclasses import replace
 
 import pytest
 
-from components.docker_hosts import _preflight_inputs
-from components.dynamic import preflight_facts, preflight_probe
-from components.dynamic.preflight import CHECKED_WITH, REUSES_VOLUMES, PreflightProvider
-from components.plan import platform
-from components.plan.host_requirements import HostFacts, Port, claim
-from messaging.engine.docker_engine import DockerEngineError, NoAnswerError
+from messaging.components.docker_hosts import _preflight_inputs
+from messaging.components.dynamic import preflight_facts, preflight_probe
+from messaging.components.dynamic.preflight import CHECKED_WITH, REUSES_VOLUMES, PreflightProvider
+from messaging.components.plan import platform
+from messaging.components.plan.host_requirements import HostFacts, Port, claim
+from messaging.docker.docker_engine import DockerEngineError, NoAnswerError
 from messaging.streams.model import Catalogue
 from tests.unit.configured import SITE, TRUSTED_NETWORK
 

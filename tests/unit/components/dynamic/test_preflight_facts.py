@@ -6,10 +6,10 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from components.dynamic import preflight_facts, preflight_probe
-from components.plan import platform
-from components.plan.host_requirements import Port, claim
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.components.dynamic import preflight_facts, preflight_probe
+from messaging.components.plan import platform
+from messaging.components.plan.host_requirements import Port, claim
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.streams.model import Catalogue
 from tests.fakes import docker_api
 from tests.support.closed_port import CLOSED_ADDRESS

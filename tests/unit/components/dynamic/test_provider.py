@@ -11,9 +11,9 @@ from google.protobuf import struct_pb2
 from pulumi.dynamic.dynamic import serialize_provider
 from pulumi.runtime.proto import provider_pb2, provider_pb2_grpc
 
-from components.dynamic.gate import GRACE_SECONDS, ClusterReadyProvider
-from components.dynamic.identity import ClusterIdentityProvider
-from components.dynamic.provider import EmptyProvider
+from messaging.components.dynamic.gate import GRACE_SECONDS, ClusterReadyProvider
+from messaging.components.dynamic.identity import ClusterIdentityProvider
+from messaging.components.dynamic.provider import EmptyProvider
 from tests.support.closed_port import CLOSED_ADDRESS, CLOSED_PORT
 
 PROJECT = Path(__file__).resolve().parents[4]

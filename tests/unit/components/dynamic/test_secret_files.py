@@ -5,10 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from components.dynamic import secret_files
-from components.dynamic.provider import Refusal
-from components.dynamic.secret_files import SecretFilesProvider
-from components.plan.listeners import CLIENTS_FILE
+from messaging.components.dynamic import secret_files
+from messaging.components.dynamic.provider import Refusal
+from messaging.components.dynamic.secret_files import SecretFilesProvider
+from messaging.components.plan.listeners import CLIENTS_FILE
 from messaging.security import certificates
 from tests.fakes.docker_images import DISK_FULL, WithoutImages
 

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING, Any
 import docker.errors
 import pytest
 
-from components.dynamic import start_check
-from messaging.engine.docker_engine import DockerEngineError
+from messaging.components.dynamic import start_check
+from messaging.docker.docker_engine import DockerEngineError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

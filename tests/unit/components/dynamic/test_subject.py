@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from components.dynamic import subject
-from components.dynamic.provider import Refusal
-from components.dynamic.subject import SubjectProvider
+from messaging.components.dynamic import subject
+from messaging.components.dynamic.provider import Refusal
+from messaging.components.dynamic.subject import SubjectProvider
 from messaging.registry.client import UnreachableError
 from tests.support.closed_port import CLOSED_URL
 

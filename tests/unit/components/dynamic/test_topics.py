@@ -2,10 +2,10 @@
 
 import pytest
 
-from components.dynamic import topics
-from components.dynamic.cluster_settings import ClusterSettingsProvider
-from components.dynamic.provider import PREVIEWING
-from components.dynamic.topics import RECORDED
+from messaging.components.dynamic import topics
+from messaging.components.dynamic.cluster_settings import ClusterSettingsProvider
+from messaging.components.dynamic.provider import PREVIEWING
+from messaging.components.dynamic.topics import RECORDED
 from messaging.kafka import wanted_topics
 from messaging.kafka.protocol import NodeError
 from tests.fakes.broker_settings import props

@@ -8,13 +8,13 @@ import pulumi
 import pulumi_docker as docker
 import pytest
 
-from components.container import container
-from components.plan import platform
-from components.plan.blueprint import IN_PLACE, arguments, built_from, fingerprint
+from messaging.components.container import container
+from messaging.components.plan import platform
+from messaging.components.plan.blueprint import IN_PLACE, arguments, built_from, fingerprint
 from messaging.config.hosts import Host
 from messaging.conventions.naming import BUILT_FROM_LABEL, Owner
+from messaging.plugins.docker.package import DockerPackage
 from messaging.streams.model import Catalogue
-from plugins.docker.package import DockerPackage
 
 POSSIBLE = sorted(
     set(inspect.signature(docker.Container._internal_init).parameters)

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from components.plan import broker_properties, topology
+from messaging.components.plan import broker_properties, topology
 
 
 def environment_of(settings, number=0):

@@ -2,8 +2,8 @@
 
 import pytest
 
-from components.plan import platform, service_settings
-from components.plan.blueprint import arguments
+from messaging.components.plan import platform, service_settings
+from messaging.components.plan.blueprint import arguments
 from messaging.config.settings import SettingsError
 from messaging.services.canary import read_settings
 from messaging.services.settings_file import SettingsFile

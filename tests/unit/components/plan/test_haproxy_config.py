@@ -6,7 +6,7 @@ from itertools import permutations
 
 import pytest
 
-from components.plan import haproxy_config, platform
+from messaging.components.plan import haproxy_config, platform
 from messaging.streams.model import Catalogue
 
 

@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from components.plan import health_checks
+from messaging.components.plan import health_checks
 
 API_VERSIONS = bytes.fromhex("0000000a001200000000" + "0001" + "ffff")
 

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from components.plan import platform
-from components.plan.host_requirements import (
+from messaging.components.plan import platform
+from messaging.components.plan.host_requirements import (
     HostFacts,
     Port,
     claim,
@@ -14,7 +14,7 @@ from components.plan.host_requirements import (
     reassigned,
     was_replaced,
 )
-from components.plan.hosts_together import clocks_apart, unreached
+from messaging.components.plan.hosts_together import clocks_apart, unreached
 from messaging.conventions.naming import Owner
 from messaging.streams.model import Catalogue
 from tests.unit.configured import SITE, TRUSTED_NETWORK

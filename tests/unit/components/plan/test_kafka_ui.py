@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from components.plan import login_files, page_proxy, pages, platform
+from messaging.components.plan import login_files, page_proxy, pages, platform
 from messaging.conventions import naming, ports
 from messaging.streams.model import Catalogue
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from components.plan import platform
-from components.plan.blueprint import arguments
+from messaging.components.plan import platform
+from messaging.components.plan.blueprint import arguments
 from messaging.config.monitoring_settings import Receiver
 from messaging.streams.model import Catalogue
 from tests.support.harness import ROOT

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.plan import client, page_proxy, platform, service_logins
+from messaging.components.plan import client, page_proxy, platform, service_logins
 from messaging.conventions import ports
 from messaging.streams.model import Catalogue
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.plan import pages
+from messaging.components.plan import pages
 from tests.unit.configured import TRUSTED_NETWORK
 
 

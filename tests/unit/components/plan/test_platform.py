@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from components.plan import platform
+from messaging.components.plan import platform
 from messaging.config.hosts import Host
 from messaging.config.keys import KAFKA_UI, LOCAL, REGISTRY
 from messaging.conventions.naming import Owner
 from messaging.errors import MessagingError
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from messaging.streams.model import Catalogue
 from tests.support.harness import ROOT
 from tests.unit.configured import TRUSTED_NETWORK
@@ -124,7 +124,7 @@ def test_several_confluent_registries_get_the_shortest_session_timeout_that_brok
 
 
 def test_production_refuses_every_stream_without_a_spare_replica(dev, prod):
-    ours = catalogue.load(ROOT / "schemas")
+    ours = loading.load(ROOT / "schemas")
     first, second, *others = ours.streams
     few = {name: replace(size, replicas=2) for name, size in first.sizes.items()}
     weak = Catalogue(streams=(replace(first, sizes=few), replace(second, sizes=few), *others))

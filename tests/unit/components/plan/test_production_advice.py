@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.plan.production_advice import warnings
+from messaging.components.plan.production_advice import warnings
 
 
 @pytest.mark.parametrize(("alerts", "is_advised"), [((), True), (["watchdog"], True), (["critical"], False)])

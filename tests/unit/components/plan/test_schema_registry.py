@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from components.plan import platform
+from messaging.components.plan import platform
 from messaging.conventions.naming import SCHEMA_REGISTRY
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES, STACKS

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from components.plan import schema_registry, topology
+from messaging.components.plan import schema_registry, topology
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from components.plan import topology
+from messaging.components.plan import topology
 from messaging.conventions import ports
 from messaging.conventions.naming import Owner
 from tests.support.default_settings import places

@@ -4,13 +4,13 @@ import pulumi
 import pulumi_docker as docker
 import pytest
 
-from components.dynamic import provider
-from components.event_stream import EventStream
-from components.kafka_cluster import KafkaCluster
-from components.kafka_platform import KafkaPlatform
-from components.runtime import unknown
-from components.schema_registry import SchemaRegistry
-from components.standalone import Standalone
+from messaging.components.dynamic import provider
+from messaging.components.event_stream import EventStream
+from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.kafka_platform import KafkaPlatform
+from messaging.components.runtime import unknown
+from messaging.components.schema_registry import SchemaRegistry
+from messaging.components.standalone import Standalone
 from messaging.conventions import tokens
 
 SCHEMA = '{"type": "record", "name": "Order", "doc": "An order.", "fields": []}'

@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from components.runtime import platform_addresses
-from components.runtime.platform_addresses import OtherBrokers, parse
+from messaging.components.runtime import platform_addresses
+from messaging.components.runtime.platform_addresses import OtherBrokers, parse
 
 
 @pytest.mark.parametrize(

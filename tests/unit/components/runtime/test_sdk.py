@@ -9,7 +9,7 @@ import pulumi
 import pytest
 from pulumi.runtime import settings, stack, sync_await
 
-from components.runtime import sdk
+from messaging.components.runtime import sdk
 
 
 def run(program):

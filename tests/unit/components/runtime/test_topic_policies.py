@@ -2,7 +2,7 @@
 
 import pytest
 
-from components.runtime.topic_policies import JudgedTopic
+from messaging.components.runtime.topic_policies import JudgedTopic
 from tests.unit.policies import judging
 
 ISR = "min.insync.replicas"

@@ -5,13 +5,13 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from guardrails.rule import RULES
 
+from messaging.guardrails.rule import RULES
 from messaging.operations.importing.entries import FoundTopic, obstacles, policy_remark, topic_entry
 from messaging.operations.importing.schemas import FoundSchemas, UnfitError
 from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.registry.subject import Pin
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from messaging.streams.model import Catalogue, topics
 from tests.fakes import confluent_registry
 from tests.unit.policies import judging
@@ -56,7 +56,7 @@ def test_import_names_each_setting_that_the_catalogue_cannot_express(found: Foun
 def test_import_keeps_a_topics_age_limit_or_its_absence(limit: str) -> None:
     existing = topic(retention_ms="86400000", **({"message_timestamp_before_max_ms": limit} if limit else {}))
 
-    entry, _ = catalogue.plain_topic(existing.name, topic_entry(existing, "shop", "dev"))
+    entry, _ = loading.plain_topic(existing.name, topic_entry(existing, "shop", "dev"))
 
     (planned,) = topics(entry, "dev", min_insync_replicas=1, replication_factor=3)
     assert planned.config == existing.stated
@@ -67,7 +67,7 @@ def test_import_keeps_a_topics_age_limit_or_its_absence(limit: str) -> None:
 def test_import_keeps_any_retention_unchanged(cleanup: str, kept: int) -> None:
     existing = topic(cleanup_policy=cleanup, retention_ms=str(kept))
 
-    entry, faults = catalogue.plain_topic(existing.name, topic_entry(existing, "shop", "dev"))
+    entry, faults = loading.plain_topic(existing.name, topic_entry(existing, "shop", "dev"))
 
     assert (faults, reasons(existing)) == ([], "")
     assert topics(entry, "dev", min_insync_replicas=1, replication_factor=1)[0].config == existing.stated

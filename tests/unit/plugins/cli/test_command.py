@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from plugins.cli import command, find
+from messaging.plugins.cli import find
+from messaging.wrapper import command
 
 PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"
 PACK = "PULUMI_OPTION_POLICY_PACK"

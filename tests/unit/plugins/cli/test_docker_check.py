@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from plugins.cli import docker_check
-from plugins.cli.invocation import Invocation
+from messaging.wrapper import docker_check
+from messaging.wrapper.invocation import Invocation
 
 RELEASED = Path(__file__).parents[3] / "data" / "released" / "dev.json"
 

@@ -12,8 +12,8 @@ from messaging.cli import new
 from messaging.errors import CommandError
 from messaging.operations import policy_copy
 from messaging.workspace import toolchain
-from plugins.cli import environments
-from plugins.cli.invocation import Invocation
+from messaging.wrapper import environments
+from messaging.wrapper.invocation import Invocation
 from tests.support.harness import ROOT
 
 RELEASED = "name: shop # ours\nruntime:\n  name: python\n  options:\n    virtualenv: .venv\n"

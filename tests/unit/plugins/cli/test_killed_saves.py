@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from plugins.cli import killed_saves
+from messaging.wrapper import killed_saves
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from plugins.cli import find, provide
+from messaging.plugins.cli import find, provide
 from tests.support.harness import needs
 
 GO = """#!/bin/sh
@@ -116,8 +116,8 @@ def test_changed_language_host_is_built_without_rebuilding_the_cli(machine, monk
 
 
 def test_a_build_begins_before_the_virtual_environment_has_any_package(machine):
-    bare = [sys.executable, "-S", "-m", "plugins.cli", "begin"]
-    subprocess.run(bare, check=True, cwd=provide.HERE.parents[1])
+    bare = [sys.executable, "-S", "-m", "messaging.plugins.cli", "begin"]
+    subprocess.run(bare, check=True, cwd=provide.HERE.parents[2])
 
     assert find.built(os.environ).exists()
     assert find.chosen(os.environ) is None, "which one runs is decided later"
@@ -232,7 +232,7 @@ def test_build_without_go_and_package_index_names_the_missing_package(machine, m
 def test_an_interrupted_build_ends_its_compiler(machine):
     compiler = 'build*) echo $$ > "$NOTES.pid"; echo a; echo b; sleep 60;;\nnever)'
     script(machine / "bin" / "go", GO.replace("build*)", compiler))
-    run = subprocess.Popen([sys.executable, "-m", "plugins.cli"], stderr=subprocess.PIPE, text=True)
+    run = subprocess.Popen([sys.executable, "-m", "messaging.plugins.cli"], stderr=subprocess.PIPE, text=True)
     assert any("60 %" in line for line in run.stderr), "it ended before it was under way"
     run.terminate()
 

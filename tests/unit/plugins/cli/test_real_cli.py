@@ -7,7 +7,7 @@ import tomllib
 import pytest
 from packaging.requirements import Requirement
 
-from plugins.cli import find
+from messaging.plugins.cli import find
 from tests.support import package
 from tests.support.harness import BIN, ROOT
 

@@ -6,8 +6,9 @@ import os
 
 import pytest
 
+from messaging.plugins.cli import find
 from messaging.stack import state_file
-from plugins.cli import command, find
+from messaging.wrapper import command
 
 SHARED = "postgres://team:s3cret@db/states"
 

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 import pytest
 
-from plugins.cli import find
+from messaging.plugins.cli import find
 from tests.support.harness import ROOT
 
 pytestmark = pytest.mark.skipif(not find.DECIDED.exists(), reason="takes the Pulumi CLI: make tools")
@@ -27,7 +27,7 @@ def project(tmp_path):
 def in_terminal(project, answers):
     """Answers each question in turn; returns the exit code and what the terminal has shown."""
     environment = {"PATH": os.environ["PATH"], "HOME": str(project), "TERM": "dumb"}
-    command = [sys.executable, "-m", "plugins.cli.stack", "prod", *STORE_A_SECRET]
+    command = [sys.executable, "-m", "messaging.wrapper.stack", "prod", *STORE_A_SECRET]
     ours, theirs = pty.openpty()
     streams = dict.fromkeys(("stdin", "stdout", "stderr"), theirs)
     shown = ""

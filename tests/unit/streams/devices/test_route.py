@@ -8,7 +8,7 @@ from decimal import Decimal
 import pytest
 
 from messaging.languages.interface import TooLargeError, WireError
-from messaging.streams import catalogue
+from messaging.streams.catalogue import loading
 from tests.support import device_payloads, harness
 from tests.support.device_payloads import (
     ARRIVED,
@@ -35,7 +35,7 @@ each_language = pytest.mark.parametrize("schema", [AVRO, PROTO, JSON], ids=["avr
 def test_example_streams_of_the_manual_convert_its_example_payloads(tmp_path):
     schemas = shutil.copytree(harness.ROOT / "schemas", tmp_path / "schemas")
     device_payloads.add_examples(schemas)
-    streams = {entry.name: Routed.of(entry) for entry in catalogue.load(schemas).streams if entry.mqtt_topic}
+    streams = {entry.name: Routed.of(entry) for entry in loading.load(schemas).streams if entry.mqtt_topic}
 
     for name, (topic, payload) in device_payloads.published().items():
         (written,) = streams[name].convert(payload, topic).records

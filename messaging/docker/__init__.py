@@ -1,0 +1,1 @@
+"""Finds Docker engines, and talks to them."""

@@ -1,1 +1,0 @@
-"""Finds or builds the Pulumi CLI, and runs it as ``pulumi`` with the project's defaults."""
