@@ -25,7 +25,7 @@ YES :=
 # platforms fill two processors.
 WORKERS ?= 4
 PLATFORMS ?= 2
-# Which shards of tests/shards.toml run; empty for all. For test-slow, test-production and test-long: pytest's -k.
+# Which shards of tests/shards.toml run; empty for all.
 ONLY ?=
 # A commit: only the proofs run that guard what was changed since.
 CHANGED ?=
@@ -39,15 +39,12 @@ RELEASE :=
 switch = $(if $(filter-out yes no,$($(1))),$(error $(1) is '$($(1))': it takes yes or no))$(if $(filter yes,$($(1))),$(2))
 RUNNER = $(BIN)/python -m tests.runner
 CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(call switch,AGAIN,--again) $(call switch,RELEASE,--release)
-# The shards that tests/shards.toml lists for this target, or those of their tests that ONLY selects.
-OF_TARGET = $(RUNNER) proofs --target $@
-LISTED_TESTS = $(if $(ONLY),$(PYTEST) $$($(OF_TARGET) --files) -k '$(ONLY)',$(OF_TARGET) $(CHOICE))
 
 # Selects or creates the stack, and runs the Pulumi command that follows on it.
 ON_STACK = $(BIN)/python -m messaging.wrapper.stack $(STACK)
 
 .DEFAULT_GOAL := help
-.PHONY: help up destroy preview test test-all proofs soak test-slow test-production test-hosts test-long parity public check format docs site images ready tools host lock release reclaim clean
+.PHONY: help up destroy preview test test-all proofs soak parity public check format docs site images ready tools host lock release reclaim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -75,13 +72,6 @@ test: ## the unit tests, and a short story on real containers: 3 minutes
 test-all: ## what every change must pass: `make test`, the slow unit tests, Node.js, and the long stories
 proofs: ## all other tests, in shards; continues where it stopped (ONLY=shard, CHANGED=commit, AGAIN=yes, RELEASE=yes)
 soak: ## what takes hours, and the generated tests with fresh seeds (ONLY=shard, SEEDS='7 8')
-
-test-slow test-production test-hosts test-long: tools test-host
-	@$(LISTED_TESTS)
-test-slow: ## the proofs on development platforms
-test-production: ## the proofs of production's promises: roll, production, growth and own-production
-test-hosts: ## the proofs with platforms on other machines
-test-long: ## the proofs that take long or need the whole machine
 
 parity: tools ## the same questions to Pulumi's docker and kafka plugins, where those are on PATH
 	@PLUGINS=official $(PYTEST) tests/system/deploy/plugins

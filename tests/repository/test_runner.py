@@ -20,8 +20,6 @@ absent = { commands = ["no-such-command"] }
 [paths]
 common = ["lock"]
 product = [".", ":!*.md", ":!tests"]
-[targets]
-test-old = ["slow", "second"]
 [test.unit]
 about = "units"
 tests = ["tests/test_unit.py"]
@@ -41,7 +39,6 @@ gate = true
 [proofs.second]
 about = "the second"
 minutes = 20
-formerly = ["earlier"]
 tests = ["tests/test_long.py::test_second"]
 guards = ["manual.md"]
 [soak.fresh]
@@ -260,12 +257,8 @@ def test_only_the_parts_of_make_test_need_no_more_than_make_up(repository, words
     assert ("test-host" in repository.run(*words, "--set-up").stdout) == installs_more
 
 
-def test_a_shard_runs_by_a_former_name_from_another_tier_and_for_a_released_target(repository):
-    assert repository.chosen("proofs", "--only", "earlier,second,slow") == ["second", "slow"]
-
-    repository.run("proofs", "--target", "test-old")
-
-    assert repository.ran == ["second"]
+def test_a_named_shard_runs_once_whatever_its_tier(repository):
+    assert repository.chosen("proofs", "--only", "second,second,slow") == ["second", "slow"]
 
 
 def test_a_run_begins_with_the_minutes_that_are_left_and_names_the_commit_of_an_earlier_pass(repository):
@@ -298,7 +291,7 @@ def test_a_release_takes_no_result_from_other_source_even_if_the_shard_does_not_
 
 
 def test_a_release_runs_a_shard_with_release_guards_only_if_one_of_them_has_changed(repository):
-    table = TABLE.replace('formerly = ["earlier"]', 'release_guards = ["image"]')
+    table = TABLE.replace("minutes = 20", 'release_guards = ["image"]')
     (repository.root / "tests/shards.toml").write_text(table)
     released = repository.git("rev-parse", "HEAD")
     repository.write("CHANGELOG.md", f"## 1.0.0 (2027-01-01)\n\nCommit `{released}`.\n")

@@ -65,12 +65,9 @@ def test_the_proofs_have_all_their_fixtures():
 
 
 def test_shards_have_unique_names_and_known_needs():
-    used = Counter(name for shard in SHARDS for name in (shard.name, *shard.formerly))
+    used = Counter(shard.name for shard in SHARDS)
 
     assert [name for name, count in used.items() if count > 1] == []
-    assert {name for target in TABLE["targets"].values() for name in target} <= {
-        shard.name for shard in SHARDS
-    }
     assert {*TABLE["small"]} <= {shard.name for shard in PROOFS}
     assert {need for shard in SHARDS for need in shard.needs} == TABLE["needs"].keys()
 

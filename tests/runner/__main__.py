@@ -10,7 +10,7 @@ from functools import partial
 
 from tests.runner import memory, summary
 from tests.runner.run import PASSED, Result, run, seeds
-from tests.runner.table import SHARDS, TABLE, Shard, git
+from tests.runner.table import SHARDS, Shard, git
 
 TIERS = {"test": ["test"], "ci": ["ci"], "test-all": ["test", "ci"], "proofs": ["proofs"], "soak": ["soak"]}
 """The tiers that each command runs."""
@@ -32,16 +32,13 @@ def choose(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list
         base = merge_base(options.changed or "origin/main") or merge_base(options.changed or "main")
         is_known = base and base != merge_base("HEAD")
         return [shard for shard in gated if not is_known or shard.is_changed(base)]
-    if options.target:
-        return [shard for shard in SHARDS if shard.name in TABLE["targets"][options.target]]
     chosen = [shard for shard in SHARDS if shard.tier in TIERS[options.command]]
     if only := options.only.replace(",", " ").split():
-        # Any tier's: a shard that has moved to another tier, or into another shard, still runs by its name.
-        named = {name: shard for shard in SHARDS for name in (shard.name, *shard.formerly)}
+        named = {shard.name: shard for shard in SHARDS}  # of any tier
         if unknown := [name for name in only if name not in named]:
             known = " ".join(shard.name for shard in chosen)
             parser.error(f"there is no shard {' or '.join(unknown)}. `make {options.command}` has {known}")
-        chosen = [*{named[name].name: named[name] for name in only}.values()]
+        chosen = [named[name] for name in dict.fromkeys(only)]
     elif options.release:
         chosen = [shard for shard in chosen if shard.is_due_for_release()]
     if not options.changed:
@@ -126,11 +123,9 @@ def main() -> int:
     parser.add_argument(
         "--changed", default="", help="only shards that guard what was changed since this commit"
     )
-    parser.add_argument("--target", choices=TABLE.get("targets", ()), help="the shards of a target of make")
     parser.add_argument("--again", action="store_true", help="also run shards whose result still holds")
     parser.add_argument("--release", action="store_true", help="accept only results from this very source")
     parser.add_argument("--list", action="store_true", help="print the shards as JSON, and run nothing")
-    parser.add_argument("--files", action="store_true", help="print their tests' files, and run nothing")
     parser.add_argument("--set-up", action="store_true", help="print the targets of make that they need")
     parser.add_argument("--workers", type=int, default=4, help="unit tests at a time")
     parser.add_argument("--parts", type=int, default=2, help="parts or small proofs at a time")
@@ -144,11 +139,6 @@ def main() -> int:
     if options.set_up:
         say("tools" if all(shard.tier == "test" for shard in shards) else "tools test-host")
         return 0
-    if options.files:
-        say(*sorted({path for shard in shards for path in shard.paths}))
-        return 0
-    if options.target:
-        shards = [shard for shard in shards if shard.is_proof]
     if not shards:
         say("no shard guards what was changed")
         return 0

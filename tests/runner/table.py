@@ -41,7 +41,6 @@ class Shard:
     parallel: bool = False
     repeats: Sequence[str] = ()
     seeds: int = 0
-    formerly: Sequence[str] = ()
 
     @property
     def is_proof(self) -> bool:

@@ -1,7 +1,7 @@
 """Brings about the states in which a message advises a command, and runs that command as it was printed.
 
 Afterwards the problem must be gone, and an earlier message must still be there unless the advice said that it
-goes. tests/advice.toml lists all advice, with the test that follows it.
+goes.
 """
 
 import base64
