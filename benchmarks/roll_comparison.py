@@ -10,9 +10,9 @@ from confluent_kafka.admin import AdminClient
 from confluent_kafka.cimpl import NewTopic
 
 from benchmarks.figures import Figures
+from messaging.cluster.leadership import AT_ONCE, misplaced_leaders
 from messaging.components.plan.blueprint import GRACE_SECONDS
 from messaging.kafka import cluster
-from messaging.kafka.leadership import AT_ONCE, misplaced_leaders
 from tests.support import cluster as production
 from tests.support import harness
 from tests.support.cluster import QUIET

@@ -6,6 +6,7 @@ from typing import Any
 
 import pulumi
 
+from messaging.cluster.findings import with_stack
 from messaging.components import judges
 from messaging.components.dynamic.topics import RECORDED
 from messaging.components.plan import bridge, service_settings
@@ -14,7 +15,6 @@ from messaging.components.runtime import deployed
 from messaging.config.settings import Settings
 from messaging.conventions import kafka_objects, tokens
 from messaging.conventions.naming import MONITORING
-from messaging.kafka.findings import with_stack
 from messaging.report import partitions, retention
 from messaging.streams.model import StreamEntry, TopicSpec
 

@@ -2,12 +2,12 @@
 
 import pulumi
 
+from messaging.cluster import dns_names
 from messaging.components.dynamic.provider import has_stand_in
 from messaging.components.plan.topology import Topology
 from messaging.components.runtime import deployed
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
-from messaging.kafka import dns_names
 from messaging.texts.phrases import phrase, stack_key
 
 

@@ -8,6 +8,7 @@ import pulumi
 import pulumi_docker as docker
 import pulumi_kafka as kafka
 
+from messaging.cluster.release import kafka_release
 from messaging.components import deployed_changes, judges, legacy, scaling
 from messaging.components.container import container
 from messaging.components.deployed_comparison import recorded_sizes
@@ -29,7 +30,6 @@ from messaging.config.keys import COMBINED, DEDICATED, DEFAULT_LOG_LEVEL
 from messaging.config.security import SWITCHED
 from messaging.conventions import tokens
 from messaging.conventions.naming import REGISTRY_TOPICS
-from messaging.kafka.release import kafka_release
 from messaging.texts.phrases import phrase, stack_key
 
 if TYPE_CHECKING:

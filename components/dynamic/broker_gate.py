@@ -3,7 +3,7 @@
 The gate runs whenever the running container differs from the declared one, so it runs again if an earlier
 update passed it and then failed. If it refuses, the update stops and later nodes keep running. While it
 waits, it moves partition leaders back to brokers that were already restarted
-(:mod:`messaging.kafka.leadership`).
+(:mod:`messaging.cluster.leadership`).
 
 Its check validates new settings with the new image first (:mod:`messaging.components.dynamic.start_check`).
 When a broker is removed for good, deleting its gate unregisters the broker from the cluster.
@@ -18,6 +18,11 @@ from typing import Any, Final, cast
 
 from pulumi.dynamic import DiffResult
 
+from messaging.cluster import observe, roll
+from messaging.cluster.findings import Finding
+from messaging.cluster.leadership import LeaderRebalance
+from messaging.cluster.node_findings import judge_nodes
+from messaging.cluster.release import kafka_release, older
 from messaging.components.dynamic import advice, canary_report, restart_check, start_check
 from messaging.components.dynamic.gate_nodes import (
     MOVES_FROM,
@@ -45,13 +50,9 @@ from messaging.components.dynamic.provider import (
 from messaging.components.dynamic.restart_reasons import reasons
 from messaging.config import site
 from messaging.docker.docker_engine import DockerEngineError, NoAnswerError
-from messaging.kafka import cluster, observe, roll
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding
-from messaging.kafka.leadership import LeaderRebalance
-from messaging.kafka.node_findings import judge_nodes
+from messaging.kafka import cluster
+from messaging.kafka.model import View
 from messaging.kafka.protocol import Address, NodeError, first_answer
-from messaging.kafka.release import kafka_release, older
 from messaging.texts.phrases import join_phrases, phrase, stack_key
 from messaging.texts.text import short_list
 from messaging.waiting import until

@@ -9,6 +9,7 @@ from contextlib import suppress
 from operator import not_
 from typing import Any
 
+from messaging.cluster import canary_topic
 from messaging.components.dynamic import existing
 from messaging.components.dynamic.provider import (
     DynamicResource,
@@ -19,7 +20,8 @@ from messaging.components.dynamic.provider import (
 )
 from messaging.components.dynamic.topics import LOOK_SECONDS
 from messaging.conventions.naming import CANARY_TOPIC
-from messaging.kafka import canary_topic, cluster
+from messaging.kafka import cluster
+from messaging.kafka.model import Broker
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.waiting import until
 
@@ -50,7 +52,7 @@ class CanaryTopicProvider(EmptyProvider):
 
     def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Create the topic, or add and move its partitions."""
-        brokers = [cluster.Broker(id=int(id_), rack=rack or None) for id_, rack in news["racks"].items()]
+        brokers = [Broker(id=int(id_), rack=rack or None) for id_, rack in news["racks"].items()]
         try:
             spread(_first_answering_broker(news), brokers, int(news["replicationFactor"]))
         except NodeError as error:
@@ -70,7 +72,7 @@ class CanaryTopic(DynamicResource, provider=CanaryTopicProvider):
     """The canary's topic. ``racks`` has the rack of each broker, by its id."""
 
 
-def spread(address: Address, brokers: list[cluster.Broker], copies: int) -> None:
+def spread(address: Address, brokers: list[Broker], copies: int) -> None:
     """Spread the topic over these brokers, wait for its moves, and let each broker lead its partition."""
 
     def problem() -> str:

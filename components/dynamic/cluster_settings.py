@@ -30,7 +30,7 @@ from messaging.components.dynamic.topics import LOOK_SECONDS
 from messaging.config.broker_settings import DYNAMIC, are_forgotten, same
 from messaging.conventions.naming import REPAIRING
 from messaging.kafka import cluster
-from messaging.kafka.availability import has_internal_prefix
+from messaging.kafka.model import has_internal_prefix
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.report import by_hand, retention
 from messaging.texts.phrases import phrase, stack_key

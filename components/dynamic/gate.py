@@ -10,6 +10,10 @@ The gate before a node's restart is in `broker_gate`. This module keeps its name
 import itertools
 from collections.abc import Callable, Sequence
 
+from messaging.cluster import observe
+from messaging.cluster.availability import Problems, missing, unserved
+from messaging.cluster.findings import Finding
+from messaging.cluster.node_findings import judge_nodes
 from messaging.components.dynamic import canary_report
 from messaging.components.dynamic.broker_gate import declared_nodes
 from messaging.components.dynamic.inputs import ReadyInputs
@@ -22,11 +26,8 @@ from messaging.components.dynamic.provider import (
     notify_waiting,
     stack_name,
 )
-from messaging.kafka import cluster, observe
-from messaging.kafka.availability import Problems, missing, unserved
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding
-from messaging.kafka.node_findings import judge_nodes
+from messaging.kafka import cluster
+from messaging.kafka.model import View
 from messaging.kafka.protocol import Address, NodeError
 from messaging.texts.phrases import phrase, stack_key
 from messaging.waiting import until

@@ -2,9 +2,9 @@
 
 from typing import Final
 
+from messaging.cluster import observe, roll
 from messaging.components.dynamic.inputs import NodeInCluster
 from messaging.components.dynamic.provider import addresses
-from messaging.kafka import observe, roll
 from messaging.kafka.protocol import Address
 
 MOVES_FROM: Final = "movesFrom"

@@ -8,13 +8,13 @@ running broker.
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
+from messaging.cluster.release import older
+from messaging.cluster.shrinking import shrinks
 from messaging.components.dynamic.broker_gate import early_refusals
 from messaging.components.dynamic.inputs import IdentityInputs, TopicSize
 from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, notify_verbatim
 from messaging.config.security import PLAIN, STEPS
 from messaging.docker.docker_engine import DockerEngineError, connected
-from messaging.kafka.release import older
-from messaging.kafka.shrinking import shrinks
 from messaging.texts.phrases import override_example, phrase, stack_key
 
 RETAINED: Final = "retained"

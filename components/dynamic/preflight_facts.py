@@ -137,7 +137,7 @@ def _warn_of_held_nodes(client: APIClient, claim: Mapping[str, Any], containers:
         container = containers.get(name, {})
         is_node = (container.get("Labels") or {}).get(ROLE_LABEL) in {BROKER, CONTROLLER}
         if is_node and _is_reachable(container) and "(healthy)" not in container.get("Status", "(healthy)"):
-            from messaging.kafka import held_nodes  # few runs need it
+            from messaging.cluster import held_nodes  # few runs need it
 
             with suppress(DockerEngineError, APIError):  # it has just ended
                 if held_nodes.held_on(NodeFiles(client, name)):

@@ -19,9 +19,9 @@ import pulumi
 from pulumi import dynamic
 from pulumi.runtime.proto import engine_pb2, engine_pb2_grpc
 
+from messaging.cluster.findings import with_stack
 from messaging.components.dynamic import refreshing
 from messaging.errors import MessagingError
-from messaging.kafka.findings import with_stack
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login
 from messaging.texts.phrases import for_any_program, with_entry_files

@@ -3,12 +3,12 @@
 import os
 from collections import defaultdict
 
+from messaging.cluster import roll
+from messaging.cluster.node_findings import judge_nodes
 from messaging.components.dynamic.gate_nodes import MOVES_FROM, facts_of, nodes_of, own_node
 from messaging.components.dynamic.inputs import GateInputs
 from messaging.components.dynamic.provider import stack_name
 from messaging.conventions.naming import REPAIRING
-from messaging.kafka import roll
-from messaging.kafka.node_findings import judge_nodes
 from messaging.texts.phrases import join_phrases, phrase
 
 _earlier: dict[str, dict[str, bool]] = defaultdict(dict)

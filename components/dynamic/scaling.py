@@ -15,6 +15,7 @@ from functools import partial
 from typing import Final
 
 from messaging.admin.formats import size
+from messaging.cluster import observe
 from messaging.components.dynamic import canary
 from messaging.components.dynamic.inputs import ScalingInputs
 from messaging.components.dynamic.provider import (
@@ -28,8 +29,8 @@ from messaging.components.dynamic.provider import (
 from messaging.components.dynamic.topics import LOOK_SECONDS
 from messaging.docker.docker_engine import DockerEngineError, connected
 from messaging.errors import MessagingError
-from messaging.kafka import cluster, observe
-from messaging.kafka.availability import NO_LEADER
+from messaging.kafka import cluster
+from messaging.kafka.model import NO_LEADER, Broker
 from messaging.kafka.protocol import ANSWER_SECONDS, NodeError
 from messaging.operations.rebalance import moves, throttle
 from messaging.operations.rebalance.placement import Move
@@ -123,7 +124,7 @@ class RebalanceProvider(EmptyProvider):
             notify(f"no replicas move to {_listed(joining)} until you run `messaging rebalance --execute`")
             return []
         expected = [
-            cluster.Broker(id=int(node["id"]), rack=node["rack"] or None)
+            Broker(id=int(node["id"]), rack=node["rack"] or None)
             for node in news["nodes"]
             if node["id"] in joining
         ]

@@ -8,6 +8,7 @@ added by hand. The brokers validate the settings.
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
+from messaging.cluster.shrinking import PARTITIONS, REPLICAS, Shrink
 from messaging.components.dynamic import kafka_drift, retention_check, stopped
 from messaging.components.dynamic.provider import (
     PREVIEWING,
@@ -19,7 +20,6 @@ from messaging.components.dynamic.provider import (
 from messaging.components.dynamic.refreshing import has_refreshed
 from messaging.kafka import cluster, wanted_topics
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
-from messaging.kafka.shrinking import PARTITIONS, REPLICAS, Shrink
 from messaging.kafka.wanted_topics import Size, WantedTopic
 from messaging.texts.phrases import entry_file, first_few, override_example, phrase, stack_key, unless_stream
 from messaging.texts.text import short_list

@@ -5,8 +5,8 @@ from typing import Any
 
 from pulumi.runtime.rpc import UNKNOWN
 
+from messaging.cluster.shrinking import PARTITIONS, REPLICAS, Shrink, shrinks
 from messaging.errors import MessagingError
-from messaging.kafka.shrinking import PARTITIONS, REPLICAS, Shrink, shrinks
 from messaging.report import retention
 from messaging.texts.phrases import for_platform, override_example, phrase
 

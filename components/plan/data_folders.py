@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from messaging.cluster.node_findings import MOUNT_ADVICE
 from messaging.conventions.naming import data_volume
 from messaging.docker.data_folders import Content, FolderFacts
-from messaging.kafka.node_findings import MOUNT_ADVICE
 from messaging.texts.phrases import phrase, stack_key
 
 _MANUAL = "docs/disks.md#move-the-data"

@@ -15,11 +15,11 @@ from typing import Any
 import yaml
 
 import messaging
+from messaging.cluster.findings import with_stack
 from messaging.components.plan import manual
 from messaging.config.keys import ALL, CRITICAL, EMAIL, PAGERDUTY, SLACK, WATCHDOG, WEBHOOK
 from messaging.config.monitoring_settings import MonitoringSettings, Receiver
 from messaging.config.settings import Settings
-from messaging.kafka.findings import with_stack
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 
 DATA = messaging.DATA / "monitoring"

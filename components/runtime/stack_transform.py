@@ -18,12 +18,12 @@ import pulumi
 from pulumi.runtime import settings
 from pulumi.runtime.proto import callback_pb2, callback_pb2_grpc, resource_pb2
 
+from messaging.cluster.findings import with_stack
 from messaging.components.runtime import monitor, program_end, sdk
 from messaging.components.runtime.monitor import Send, Step
 from messaging.components.runtime.registration import Registration
 from messaging.conventions.urns import Urn
 from messaging.errors import MessagingError
-from messaging.kafka.findings import with_stack
 
 _MOST_THREADS = 4096
 """A judge may wait for other resources, so none must queue behind it. Threads start only when needed."""

@@ -15,10 +15,11 @@ from confluent_kafka import KafkaError, KafkaException, TopicCollection, TopicPa
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, OffsetSpec, ResourceType
 
 from messaging.admin import model
-from messaging.admin.model import Described, Offsets, PartitionId, Settings, Watermarks
+from messaging.admin.model import Described, Offsets, Settings, Watermarks
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.conventions.naming import OFFSETS_TOPIC
+from messaging.kafka.model import PartitionId, PartitionMetadata, TopicMetadata
 from messaging.kafka.progress_note import Progress
 from messaging.kafka.protocol import Address, NodeConnection, NodeError, first_answer, import_library
 from messaging.security.credentials import Credentials
@@ -320,9 +321,9 @@ class KafkaReader:
             raise ReadError(f"{_failure(error)} (bootstrap {self.client['bootstrap.servers']})") from error
 
 
-def _topic(topic: Any) -> model.TopicMetadata:
+def _topic(topic: Any) -> TopicMetadata:
     partitions = (
-        model.PartitionMetadata(
+        PartitionMetadata(
             id=partition.id,
             leader=partition.leader if partition.leader >= 0 else None,
             replicas=tuple(partition.replicas),
@@ -330,7 +331,7 @@ def _topic(topic: Any) -> model.TopicMetadata:
         )
         for _, partition in sorted(topic.partitions.items())
     )
-    return model.TopicMetadata(name=topic.topic, partitions=tuple(partitions))
+    return TopicMetadata(name=topic.topic, partitions=tuple(partitions))
 
 
 def _entries(answer: Mapping[str, Any]) -> Settings:

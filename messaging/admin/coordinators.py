@@ -22,9 +22,10 @@ from messaging.admin.group_requests import (
     DescribeShareOffsetsRequest,
     DescribeShareOffsetsResponse,
 )
-from messaging.admin.model import CONSUMER, SHARE, Described, Group, Member, Offsets, PartitionId, ShareStart
+from messaging.admin.model import CONSUMER, SHARE, Described, Group, Member, Offsets, ShareStart
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.kafka import progress_note
+from messaging.kafka.model import PartitionId
 from messaging.kafka.progress_note import Progress
 from messaging.kafka.protocol import (
     Address,

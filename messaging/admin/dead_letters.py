@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import TopicMetadata
 from messaging.admin.timed_reads import Deadline, attempt
+from messaging.kafka.model import TopicMetadata
 from messaging.streams import dead_letters
 from messaging.streams.dead_letters import DeadLetterClass, queue_name
 

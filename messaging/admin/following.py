@@ -5,10 +5,11 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Offsets, PartitionId, Record
+from messaging.admin.model import Offsets, Record
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.conventions.client_timeouts import REFRESH_MS
+from messaging.kafka.model import PartitionId
 
 
 def follow(cluster: KafkaReader, begin: Offsets, *, added: bool) -> Iterator[Record]:

@@ -8,10 +8,11 @@ from contextlib import suppress
 from messaging.admin import failover, groups
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Described, Offsets, PartitionId, TopicMetadata, Watermarks
+from messaging.admin.model import Described, Offsets, Watermarks
 from messaging.admin.positions import Position
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import CommandError, unknown
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.texts.text import counted, shell_word, short_list
 from messaging.waiting import until
 

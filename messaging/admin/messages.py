@@ -11,11 +11,12 @@ from typing import Any
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import TopicCodec
 from messaging.admin.decode import MAX_TEXT, SchemaLookup, TopicSchemas, decode
-from messaging.admin.model import Offsets, PartitionId, Record, Watermarks
+from messaging.admin.model import Offsets, Record, Watermarks
 from messaging.admin.scan import LateError
 from messaging.admin.search import Search, Texts
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
 from messaging.admin.topics import find
+from messaging.kafka.model import PartitionId
 from messaging.registry.client import RegistryClient
 from messaging.registry.wire import HEADER, Coder, id_of
 

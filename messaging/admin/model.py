@@ -5,64 +5,9 @@ from dataclasses import dataclass
 
 from confluent_kafka.admin import BrokerMetadata
 
-# Topic and partition id.
-PartitionId = tuple[str, int]
+from messaging.kafka.model import PartitionId, TopicMetadata
+
 Offsets = dict[PartitionId, int]
-
-
-@dataclass(frozen=True, kw_only=True)
-class PartitionMetadata:
-    """Replicas of a partition: broker ids, the preferred leader first; `leader` is None if there is none."""
-
-    id: int
-    leader: int | None
-    replicas: tuple[int, ...]
-    isr: tuple[int, ...]
-
-    @property
-    def under_replicated(self) -> bool:
-        """Whether a replica is not in sync."""
-        return len(self.isr) < len(self.replicas)
-
-
-@dataclass(frozen=True, kw_only=True)
-class TopicMetadata:
-    """A topic and its partitions in the order of their ids."""
-
-    name: str
-    partitions: tuple[PartitionMetadata, ...]
-
-    @property
-    def internal(self) -> bool:
-        """Whether Kafka or a service uses it internally: such names begin with ``_``."""
-        return self.name.startswith("_")
-
-    @property
-    def replication(self) -> int:
-        """The lowest number of replicas of a partition."""
-        return min((len(partition.replicas) for partition in self.partitions), default=0)
-
-    @property
-    def under_replicated(self) -> int:
-        """Number of under-replicated partitions."""
-        return sum(partition.under_replicated for partition in self.partitions)
-
-    @property
-    def offline(self) -> int:
-        """Number of partitions without a leader."""
-        return sum(partition.leader is None for partition in self.partitions)
-
-    @property
-    def partition_ids(self) -> tuple[PartitionId, ...]:
-        """All partitions, with or without a leader."""
-        return tuple((self.name, partition.id) for partition in self.partitions)
-
-    @property
-    def online_partitions(self) -> tuple[PartitionId, ...]:
-        """The partitions with a leader, which can answer requests for offsets."""
-        return tuple(
-            (self.name, partition.id) for partition in self.partitions if partition.leader is not None
-        )
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -8,10 +8,11 @@ from typing import Any
 
 from confluent_kafka import TIMESTAMP_NOT_AVAILABLE, Consumer, KafkaError, KafkaException, TopicPartition
 
-from messaging.admin.model import Offsets, PartitionId, Record
+from messaging.admin.model import Offsets, Record
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.conventions.client_timeouts import METADATA
 from messaging.kafka import damaged_batches
+from messaging.kafka.model import PartitionId
 from messaging.kafka.offset_order import OffsetOrder, runs
 
 BATCH = 500

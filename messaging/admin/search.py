@@ -6,9 +6,10 @@ from typing import Any
 
 from messaging.admin.decode import TopicSchemas, contains_text, has_fields
 from messaging.admin.matching import Field
-from messaging.admin.model import Offsets, PartitionId, Record, Watermarks
+from messaging.admin.model import Offsets, Record, Watermarks
 from messaging.admin.timed_reads import QueryError
 from messaging.errors import CommandError
+from messaging.kafka.model import PartitionId
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -6,8 +6,9 @@ from typing import Any
 
 from messaging.admin import dead_letters
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import ConfigEntry, PartitionId, TopicMetadata, Watermarks
+from messaging.admin.model import ConfigEntry, Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, attempt
+from messaging.kafka.model import PartitionId, TopicMetadata
 
 PAGE_ROWS = 100
 

@@ -12,11 +12,11 @@ from dataclasses import asdict, dataclass
 from messaging.admin.alter import groups
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup import legacy
 from messaging.conventions.naming import OFFSETS_TOPIC, RESTORE_GROUP, RESTORED_GROUP
 from messaging.errors import MessagingError
+from messaging.kafka.model import PartitionId
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)

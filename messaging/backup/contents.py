@@ -8,11 +8,12 @@ from typing import Any
 from messaging.admin import lookup, topics
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import SHARE, TopicMetadata
+from messaging.admin.model import SHARE
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import saved_schemas, share_groups
 from messaging.conventions.naming import RESTORE_GROUP, RESTORED_GROUP, SCHEMAS_TOPIC, SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
+from messaging.kafka.model import TopicMetadata
 from messaging.kafka.protocol import call, first_answer
 from messaging.registry.client import RegisteredSchema, RegistryClient, RegistryError, UnreachableError
 from messaging.registry.referrers import other_schemas

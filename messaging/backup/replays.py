@@ -8,10 +8,10 @@ from confluent_kafka import Producer
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import PartitionId, TopicMetadata
 from messaging.backup.log.reader import watermarks
 from messaging.conventions.naming import REPLAYS_TOPIC
 from messaging.errors import MessagingError
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.messages import legacy
 from messaging.messages.replay import ledger
 from messaging.streams.dead_letters import stream_of

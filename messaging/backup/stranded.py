@@ -11,7 +11,6 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from messaging.admin.model import PartitionId
 from messaging.backup.archive import snapshot
 from messaging.backup.archive.archive import RECORDS, ArchiveWriter
 from messaging.backup.archive.records import MEMBER_BYTES
@@ -19,6 +18,7 @@ from messaging.backup.restore.points import chunks_of
 from messaging.backup.restore.source import SavedLog
 from messaging.backup.store import DamagedError, Notes, Piece, Point, Span, Store, layout
 from messaging.errors import CommandError
+from messaging.kafka.model import PartitionId
 
 _OFFSET_BYTES = 8
 """A batch begins with its first offset, which its checksum does not cover."""

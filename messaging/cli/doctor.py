@@ -3,7 +3,7 @@
 import typer
 
 from messaging.cli import context, output
-from messaging.kafka.findings import Finding
+from messaging.cluster.findings import Finding
 from messaging.operations.health.machine import examine
 
 app = typer.Typer(add_completion=False)

@@ -8,7 +8,7 @@ import typer
 
 from messaging.cli import STARTED, amounts, context, output
 from messaging.cli.consent import Consent, DryRun, Yes
-from messaging.kafka.findings import Severity
+from messaging.cluster.findings import Severity
 from messaging.operations import upgrade
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.health.services import longer_wait

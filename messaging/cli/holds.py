@@ -8,9 +8,9 @@ import typer
 from messaging.admin.alter import write_blocks
 from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Yes
+from messaging.cluster.findings import command
 from messaging.conventions.naming import RESTORE_GROUP
 from messaging.errors import CommandError, MessagingError
-from messaging.kafka.findings import command
 from messaging.operations.holding import writers_of
 from messaging.stack import Stack
 

@@ -7,8 +7,8 @@ import typer
 from messaging.backup.store import Store
 from messaging.cli.backup import INCOMPLETE
 from messaging.cli.consent import Consent
+from messaging.cluster import dns_names
 from messaging.conventions import history
-from messaging.kafka import dns_names
 from messaging.operations.recovery import (
     addresses,
     extent,

@@ -7,8 +7,8 @@ import typer
 
 from messaging.cli import context, output
 from messaging.cli.consent import Consent, DryRun, Yes
+from messaging.cluster.findings import Finding, Severity
 from messaging.errors import CommandError
-from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health import reachability
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.repair import plan, replicas, run

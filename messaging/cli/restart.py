@@ -6,7 +6,7 @@ import typer
 
 from messaging.cli import context
 from messaging.cli.consent import Consent, DryRun, Yes
-from messaging.kafka.roll import Verdict
+from messaging.cluster.roll import Verdict
 from messaging.operations.restart import RollingRestart
 
 app = typer.Typer(add_completion=False)

@@ -9,13 +9,13 @@ import typer
 from messaging.admin import dead_letters, lookup
 from messaging.admin.alter import topics as alter_topics
 from messaging.admin.lookup import deadline
-from messaging.admin.model import TopicMetadata
 from messaging.admin.topics import matches_pattern
 from messaging.cli import context, output
 from messaging.cli.command_groups import verbs
 from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Form, Internal, TopicName, TopicNames, options
 from messaging.errors import CommandError, MessagingError, unknown
+from messaging.kafka.model import TopicMetadata
 from messaging.operations import topics
 from messaging.stack.connection import ClusterConnection
 from messaging.texts import spellings

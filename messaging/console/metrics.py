@@ -11,8 +11,9 @@ from itertools import chain
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.groups import GroupLag, list_groups
-from messaging.admin.model import Metadata, PartitionId, Watermarks
+from messaging.admin.model import Metadata, Watermarks
 from messaging.admin.timed_reads import Deadline, attempt, gather
+from messaging.kafka.model import PartitionId
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 

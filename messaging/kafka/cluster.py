@@ -7,11 +7,10 @@ own client would choose a node by itself, perhaps the one that is down.
 import struct
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any
 
-from messaging.kafka.availability import Partition, Quorum
+from messaging.kafka.model import Broker, Features, Partition, Quorum, View
 from messaging.kafka.protocol import (
     ANSWER_SECONDS,
     Address,
@@ -47,36 +46,6 @@ _UPGRADE = 1
 _HIDDEN = (31, 35)
 """CLUSTER_AUTHORIZATION_FAILED and UNSUPPORTED_VERSION."""
 _ANY_NAMED = 2
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Broker:
-    """A registered broker that is not fenced."""
-
-    id: int
-    rack: str | None
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class View:
-    """The cluster as one node sees it."""
-
-    cluster_id: str
-    brokers: tuple[Broker, ...]
-    partitions: tuple[Partition, ...]
-
-    @property
-    def broker_ids(self) -> set[int]:
-        """Ids of the brokers."""
-        return {broker.id for broker in self.brokers}
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Features:
-    """Feature levels that a node supports at most, and those that the cluster has finalized."""
-
-    supported: Mapping[str, int]
-    finalized: Mapping[str, int]
 
 
 def read_view(address: Address, *, cluster_id: str = "") -> View:

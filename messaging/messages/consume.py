@@ -7,10 +7,11 @@ from messaging.admin import following, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import TopicCodec
 from messaging.admin.messages import newest
-from messaging.admin.model import Offsets, PartitionId, Record
+from messaging.admin.model import Offsets, Record
 from messaging.admin.positions import parse_range
 from messaging.admin.record import document
 from messaging.admin.scan import scan
+from messaging.kafka.model import PartitionId
 
 
 def read(

@@ -9,8 +9,8 @@ from contextlib import closing
 from confluent_kafka import Consumer, TopicPartition
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId
 from messaging.conventions.naming import REPLAY_PREFIX
+from messaging.kafka.model import PartitionId
 
 
 def replay_group(queue: str) -> str:

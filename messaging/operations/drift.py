@@ -13,9 +13,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from messaging.cluster.findings import Finding, Severity, command
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
-from messaging.kafka.findings import Finding, Severity, command
 from messaging.operations.health import access
 from messaging.report.drift import HealthFinding
 from messaging.stack import Stack, platforms

@@ -15,11 +15,11 @@ from pathlib import PurePosixPath
 import docker
 import docker.errors
 
+from messaging.cluster.findings import command
 from messaging.conventions import holds
 from messaging.conventions.service_table import stream_writers
 from messaging.docker.docker_engine import read_file, write_files
 from messaging.errors import CommandError
-from messaging.kafka.findings import command
 from messaging.operations.health import service_pages
 from messaging.stack import Stack, engines, platforms
 from messaging.stack import state as states

@@ -5,12 +5,12 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from operator import attrgetter
 
+from messaging.cluster import maintenance, observe
+from messaging.cluster.findings import with_stack
+from messaging.cluster.leadership import LeaderRebalance
+from messaging.cluster.roll import NodeFacts, ProgressTimeout, RollNode, Verdict
 from messaging.errors import CommandError
-from messaging.kafka import maintenance, observe
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import with_stack
-from messaging.kafka.leadership import LeaderRebalance
-from messaging.kafka.roll import NodeFacts, ProgressTimeout, RollNode, Verdict
+from messaging.kafka.model import View
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers, unanswered
 from messaging.stack.state import StackState

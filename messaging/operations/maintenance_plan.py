@@ -1,7 +1,7 @@
 """Dry runs of :mod:`messaging.operations.maintenance`: what it would stop or start, or why it would not."""
 
+from messaging.cluster.maintenance import may_stop
 from messaging.errors import CommandError
-from messaging.kafka.maintenance import may_stop
 from messaging.operations.maintenance import NodeWatcher
 from messaging.stack import state as states
 from messaging.stack.containers import StackContainers

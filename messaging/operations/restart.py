@@ -7,10 +7,10 @@ from http import HTTPStatus
 
 import docker.errors
 
+from messaging.cluster import maintenance
+from messaging.cluster.roll import Verdict
 from messaging.conventions import tokens
 from messaging.errors import CommandError
-from messaging.kafka import maintenance
-from messaging.kafka.roll import Verdict
 from messaging.operations.maintenance import HOPELESS_SECONDS, PATIENCE_SECONDS, NodeWatcher
 from messaging.stack import Stack
 from messaging.stack.containers import GRACE_SECONDS, StackContainers

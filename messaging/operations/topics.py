@@ -9,12 +9,13 @@ from dataclasses import dataclass
 from messaging.admin import dead_letters, failover, groups, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import Offsets, PartitionId, TopicMetadata, Watermarks
+from messaging.admin.model import Offsets, Watermarks
 from messaging.admin.positions import position
 from messaging.admin.timed_reads import attempt
 from messaging.admin.topics import messages_in
 from messaging.conventions.naming import RESTORED_GROUP
 from messaging.errors import CommandError
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.kafka.protocol import NodeError
 from messaging.operations.groups import MAX_GROUPS
 

@@ -4,10 +4,11 @@ import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
+from messaging.cluster.release import unfinalized_features
 from messaging.errors import CommandError
 from messaging.kafka import cluster
 from messaging.kafka.cluster import METADATA_VERSION
-from messaging.kafka.release import unfinalized_features
+from messaging.kafka.model import Features
 from messaging.stack.containers import KafkaNodes, StackContainers
 
 _VERSION_MAPPING = ["kafka-features", "--bootstrap-server", "localhost:29092", "version-mapping"]
@@ -44,7 +45,7 @@ def finish(
 
 
 def released_levels(
-    run: Callable[[str, Sequence[str], Mapping[str, str]], str], features: Mapping[str, cluster.Features]
+    run: Callable[[str, Sequence[str], Mapping[str, str]], str], features: Mapping[str, Features]
 ) -> dict[str, int]:
     """Asks Kafka's tool on the oldest broker for the levels of its release; empty if none can be raised."""
     if not any(

@@ -12,18 +12,18 @@ from dataclasses import dataclass, replace
 from time import sleep
 from typing import Any
 
+from messaging.cluster import observe
+from messaging.cluster.held_nodes import held_on, waits_for_repair
+from messaging.cluster.node_findings import MOUNT_ADVICE, not_started
+from messaging.cluster.roll import MISSING, NodeContainer, NodeFacts
 from messaging.conventions import naming
 from messaging.conventions.service_table import SERVICES, Stage
 from messaging.docker import data_folders
 from messaging.docker.docker_engine import DockerEngineError, health
 from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
-from messaging.kafka import observe
-from messaging.kafka.cluster import View
-from messaging.kafka.held_nodes import held_on, waits_for_repair
-from messaging.kafka.node_findings import MOUNT_ADVICE, not_started
+from messaging.kafka.model import View
 from messaging.kafka.protocol import Address, NodeError
-from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.stack import state as states
 from messaging.stack import stop_order, taken_ports
 from messaging.stack.engines import DockerEngine

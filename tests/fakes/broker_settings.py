@@ -1,7 +1,7 @@
 """Fake brokers that apply and record changes of their dynamic settings."""
 
 from messaging.kafka import cluster
-from messaging.kafka.cluster import View
+from messaging.kafka.model import View
 from messaging.kafka.protocol import NodeError
 
 NODES = [{"id": 1.0, "host": "localhost", "port": 9092.0}, {"id": 2.0, "host": "localhost", "port": 9093.0}]

@@ -1,8 +1,7 @@
 """States of platforms that have lost a data volume, and a fake of their remaining Kafka cluster."""
 
 from messaging.kafka import cluster
-from messaging.kafka.availability import NO_BROKER, Partition, Quorum
-from messaging.kafka.cluster import Broker, View
+from messaging.kafka.model import NO_BROKER, Broker, Partition, Quorum, View
 from messaging.kafka.protocol import Address, NodeError
 from messaging.stack.containers import StackContainers
 from tests.fakes.pulumi_cli import CONTAINER, DYNAMIC, TOPIC, VOLUME, docker, resource

@@ -13,9 +13,9 @@ from confluent_kafka.admin import AdminClient
 
 from messaging.admin.alter.results import SECONDS, answer
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import MessagingError
+from messaging.kafka.model import PartitionId
 from messaging.kafka.protocol import Address, NodeError, ask, call, error_name, first_answer
 from messaging.waiting import until
 

@@ -6,10 +6,10 @@ from itertools import groupby
 from messaging.admin.alter import groups
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
+from messaging.kafka.model import PartitionId
 from messaging.kafka.protocol import Address, UnknownRequestError, ask, call, error_name, first_answer
 
 _CALL_SECONDS = 20.0

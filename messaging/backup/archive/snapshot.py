@@ -13,7 +13,7 @@ from typing import Any
 from messaging.admin import formats, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import listed_groups
-from messaging.admin.model import PartitionId, TopicMetadata, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import contents, missing_types, quotas, replays, share_groups
 from messaging.backup.archive import ends, members
@@ -22,6 +22,7 @@ from messaging.backup.archive.archive import RECORDS, ArchiveError, ArchiveReade
 from messaging.backup.log.brokers import Ends
 from messaging.backup.log.damage import RUNBOOK
 from messaging.errors import CommandError, MessagingError
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.registry.transport import OUTAGE_SECONDS
 from messaging.stack.connection import ClusterConnection

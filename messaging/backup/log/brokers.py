@@ -12,13 +12,13 @@ from typing import Any, NamedTuple
 from kafka.protocol import admin, consumer
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.log import fetched as answers
 from messaging.backup.log import hidden, survey
 from messaging.backup.log.connections import Connections
 from messaging.backup.log.fetched import Fetched
 from messaging.backup.log.views import Layout
+from messaging.kafka.model import PartitionId
 from messaging.kafka.protocol import Address, NodeConnection, NodeError, error_name, first_answer
 
 __all__ = [

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from crc32c import crc32c
 
-from messaging.admin.model import PartitionId
 from messaging.backup.log import batches
+from messaging.kafka.model import PartitionId
 
 RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
 CHECKSUM = "Kafka's checksum (CRC-32C) does not match"

@@ -6,10 +6,11 @@ from contextlib import suppress
 
 from messaging.admin import lookup
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import ReadError
 from messaging.backup.log.brokers import Brokers, Ends, Fetched, FetchPosition, Layout
 from messaging.backup.log.damage import RUNBOOK, ReplicaDamage
+from messaging.kafka.model import PartitionId
 from messaging.kafka.protocol import CLIENT_ID, NodeError
 from messaging.waiting import until
 

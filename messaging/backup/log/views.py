@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 from uuid import UUID
 
-from messaging.admin.model import PartitionId, PartitionMetadata, TopicMetadata
+from messaging.kafka.model import PartitionId, PartitionMetadata, TopicMetadata
 from messaging.kafka.protocol import Address
 
 UNCONFIRMED = (

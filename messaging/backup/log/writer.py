@@ -12,12 +12,12 @@ from kafka.protocol.producer import (
 )
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup.log import batches
 from messaging.backup.log.brokers import Brokers
 from messaging.backup.log.fetched import TEMPORARY
 from messaging.backup.log.reader import ANSWER_SECONDS, RETRY_SECONDS
+from messaging.kafka.model import PartitionId
 from messaging.kafka.protocol import Address, NodeError, error_name
 from messaging.waiting import until
 

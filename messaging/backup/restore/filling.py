@@ -14,9 +14,9 @@ from typing import Self
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import PartitionId
 from messaging.backup.log import writer
 from messaging.backup.log.writer import LogWriter, RefusedError
+from messaging.kafka.model import PartitionId
 
 log = logging.getLogger(__name__)
 

@@ -27,7 +27,7 @@ from messaging.backup.restore.source import SavedTopic, Source, describe_damage
 from messaging.backup.restore.target import TargetTopic
 from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.errors import MessagingError
-from messaging.kafka.availability import has_internal_prefix
+from messaging.kafka.model import has_internal_prefix
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
 

@@ -7,11 +7,11 @@ from functools import partial
 from typing import Any
 
 from messaging.admin import formats
-from messaging.admin.model import PartitionId
 from messaging.backup.restore.source import Chunk, SavedLog, Source
 from messaging.backup.store import DamagedError, Gap, Notes, Piece, Point, Span, Store, holes, restores
 from messaging.backup.store.layout import topic_id
 from messaging.errors import MessagingError
+from messaging.kafka.model import PartitionId
 
 _LATE_MS = 1000
 """How much older than its point a partition or the schemas may be without a warning."""

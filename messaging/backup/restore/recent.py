@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from messaging.admin.model import PartitionId
 from messaging.backup import share_groups
 from messaging.backup.store import Point, Span, Store, layout
 from messaging.backup.store.layout import Piece
+from messaging.kafka.model import PartitionId
 from messaging.streams.dead_letters import stream_of
 
 _LISTINGS = 8

@@ -11,7 +11,6 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
-from messaging.admin.model import PartitionId
 from messaging.backup import share_groups
 from messaging.backup.archive import ends, members, records, snapshot
 from messaging.backup.archive.archive import RECORDS, ArchiveReader
@@ -19,6 +18,7 @@ from messaging.backup.log import batches
 from messaging.backup.log.batches import Batch, UnreadableError
 from messaging.backup.log.damage import RUNBOOK
 from messaging.backup.share_groups import ShareGroups
+from messaging.kafka.model import PartitionId
 from messaging.messages.replay.ledger import Ledger
 from messaging.texts.text import counted
 

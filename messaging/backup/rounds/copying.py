@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 
-from messaging.admin.model import PartitionId
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup.log import batches
 from messaging.backup.log.brokers import NO_EPOCH, Brokers, Fetched, FetchPosition, Layout
@@ -17,6 +16,7 @@ from messaging.backup.rounds import partition
 from messaging.backup.rounds.partition import LastBatch, NewPiece, PartitionCopy
 from messaging.backup.store import DamagedError, Piece, Store
 from messaging.backup.store.layout import cover
+from messaging.kafka.model import PartitionId
 from messaging.kafka.protocol import Address, NodeConnection, NodeError
 
 log = logging.getLogger(__name__)

@@ -5,7 +5,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from messaging.admin import formats
-from messaging.admin.model import PartitionId
 from messaging.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
 from messaging.backup.log.damage import ReplicaDamage
 from messaging.backup.log.views import UNCONFIRMED
@@ -14,6 +13,7 @@ from messaging.backup.rounds.copying import LEADER_SECONDS, Copier, Known
 from messaging.backup.rounds.partition import PartitionCopy
 from messaging.backup.store import Damage, Gap, Point, Span, Store
 from messaging.backup.store.layout import topic_id
+from messaging.kafka.model import PartitionId
 from messaging.waiting import until
 
 _NO_LEADER = "its leader does not answer"

@@ -14,7 +14,6 @@ from typing import Any
 from messaging.admin import formats
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId
 from messaging.backup import contents, quotas, share_groups
 from messaging.backup.log.brokers import Ends, Layout, TopicSettings
 from messaging.backup.log.damage import RUNBOOK
@@ -28,6 +27,7 @@ from messaging.backup.store.layout import SECRETS, point_name, topic_id
 from messaging.conventions.history import HistoryStore, written
 from messaging.conventions.naming import SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
+from messaging.kafka.model import PartitionId
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
 from messaging.texts.text import shell_word

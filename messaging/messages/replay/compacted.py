@@ -14,8 +14,9 @@ from confluent_kafka import IsolationLevel, KafkaException
 from confluent_kafka.admin import AdminClient
 
 from messaging.admin.cluster import error_text
-from messaging.admin.model import PartitionId, Record, TopicMetadata
+from messaging.admin.model import Record
 from messaging.admin.scan import scan
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.messages.replay import ledger, messages
 from messaging.messages.replay.ledger import ReplayError
 from messaging.messages.replay.messages import Decision, Fate

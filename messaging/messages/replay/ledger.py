@@ -23,11 +23,11 @@ from confluent_kafka import (
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
 from messaging.admin.cluster import KafkaReader, error_text
-from messaging.admin.model import PartitionId, TopicMetadata
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.conventions.naming import REPLAYS_TOPIC
 from messaging.errors import MessagingError
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.messages import legacy
 from messaging.waiting import until
 

@@ -10,10 +10,11 @@ from confluent_kafka import KafkaException
 from messaging.admin import dead_letters, formats, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import Offsets, PartitionId, Record, TopicMetadata, Watermarks
+from messaging.admin.model import Offsets, Record, Watermarks
 from messaging.admin.positions import parse_range
 from messaging.admin.scan import scan
 from messaging.errors import CommandError, MessagingError
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.messages.replay import ledger
 from messaging.messages.replay.copies import Readers
 

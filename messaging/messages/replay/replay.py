@@ -18,12 +18,13 @@ from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.lookup import deadline
-from messaging.admin.model import PartitionId, Record, TopicMetadata
+from messaging.admin.model import Record
 from messaging.admin.record import document, json_line, name_of
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import ReadError
 from messaging.conventions.naming import REPLAY_PREFIX, REPLAYS_TOPIC
 from messaging.errors import CommandError
+from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.messages import legacy
 from messaging.messages.produce.sending import producer_of, settings_of
 from messaging.messages.replay import ledger, messages, queues

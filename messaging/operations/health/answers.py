@@ -6,12 +6,12 @@ from typing import Any, NamedTuple
 
 from messaging.admin.acls import Acl
 from messaging.admin.groups import PartitionLag
-from messaging.kafka.cluster import Features
-from messaging.kafka.data_folder import DataFolder
-from messaging.kafka.dns_names import DnsName
-from messaging.kafka.findings import command
-from messaging.kafka.roll import NodeFacts
-from messaging.kafka.routes import Route
+from messaging.cluster.data_folder import DataFolder
+from messaging.cluster.dns_names import DnsName
+from messaging.cluster.findings import command
+from messaging.cluster.roll import NodeFacts
+from messaging.cluster.routes import Route
+from messaging.kafka.model import Features
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.waivers import Waivers

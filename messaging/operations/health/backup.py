@@ -11,7 +11,7 @@ from typing import Any
 
 from messaging.admin import formats
 from messaging.admin.backup_status import OLD_SITE_RUNBOOK, PATH, BackupStatus
-from messaging.kafka.findings import Finding, Severity
+from messaging.cluster.findings import Finding, Severity
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.service_pages import page

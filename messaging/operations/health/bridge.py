@@ -7,8 +7,8 @@ from functools import partial
 from typing import Any
 
 from messaging.admin import formats
+from messaging.cluster.findings import Finding, Severity
 from messaging.errors import MessagingError
-from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NoAnswer
 from messaging.operations.health.service_pages import page

@@ -2,8 +2,8 @@
 
 from collections.abc import Collection, Iterator, Mapping
 
+from messaging.cluster.findings import Finding, ManualChange
 from messaging.config.broker_settings import are_forgotten, same
-from messaging.kafka.findings import Finding, ManualChange
 from messaging.operations.health.answers import Answers
 from messaging.report import retention
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from messaging.admin.groups import GroupList
-from messaging.kafka.roll import NodeFacts
+from messaging.cluster.roll import NodeFacts
 from messaging.operations.health import access, checks, consumers
 from messaging.operations.health.answers import Answers, SurveyedNode
 from messaging.operations.health.questions import DiagnosisDeadline, Gaps, NoAnswer, Question

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 
+from messaging.cluster.data_folder import CLOCK_FILE
+from messaging.cluster.findings import Finding, Severity
 from messaging.docker.node_files import DATA_FOLDER
-from messaging.kafka.data_folder import CLOCK_FILE
-from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.answers import Answers
 
 KIND = "clock"

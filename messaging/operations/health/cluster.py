@@ -4,11 +4,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from functools import partial
 
+from messaging.cluster.findings import Finding, Severity
+from messaging.cluster.release import unfinalized_features
 from messaging.conventions.naming import BACKUP, OFFSETS_TOPIC, RESTORE_GROUP
-from messaging.kafka.availability import NO_BROKER, Partition, Quorum
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding, Severity
-from messaging.kafka.release import unfinalized_features
+from messaging.kafka.model import NO_BROKER, Partition, Quorum, View
 from messaging.operations.health import durability
 from messaging.operations.health.answers import Answers
 from messaging.texts.text import counted, short_list

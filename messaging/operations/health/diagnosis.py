@@ -5,11 +5,11 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from messaging.admin import formats
+from messaging.cluster.findings import Finding, Severity, worst
+from messaging.cluster.node_findings import judge_nodes, newest
 from messaging.conventions.naming import GIVEN_CERTIFICATE
-from messaging.kafka.availability import Quorum
-from messaging.kafka.cluster import METADATA_VERSION, View
-from messaging.kafka.findings import Finding, Severity, worst
-from messaging.kafka.node_findings import judge_nodes, newest
+from messaging.kafka.cluster import METADATA_VERSION
+from messaging.kafka.model import Quorum, View
 from messaging.operations.health import (
     access,
     by_hand,

@@ -10,8 +10,8 @@ from urllib.parse import unquote
 from messaging.admin import formats
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline, ReadError
+from messaging.cluster.findings import Finding, Severity
 from messaging.errors import MessagingError
-from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.checks import ANSWER_SECONDS
 from messaging.operations.health.questions import NoAnswer

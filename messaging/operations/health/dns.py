@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from messaging.kafka.findings import Finding, Severity
+from messaging.cluster.findings import Finding, Severity
 from messaging.operations.health.answers import Answers
 
 KIND = "dns-name"

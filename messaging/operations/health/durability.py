@@ -8,9 +8,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 
-from messaging.kafka.availability import Partition
-from messaging.kafka.cluster import MIN_IN_SYNC, View
-from messaging.kafka.findings import Finding, Severity
+from messaging.cluster.findings import Finding, Severity
+from messaging.kafka.cluster import MIN_IN_SYNC
+from messaging.kafka.model import Partition, View
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.waivers import LEAST_MIN_ISR, MIN_ISR, REPLICATION, Waivers
 from messaging.texts.text import counted, short_list

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 
 from messaging.admin.groups import PartitionLag
+from messaging.cluster.findings import Finding, Severity
 from messaging.kafka import segments
-from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.answers import Answers, ExpiredOffsets
 from messaging.texts.text import shell_word, short_list, visible
 

@@ -10,10 +10,10 @@ from typing import Any
 
 import docker
 
+from messaging.cluster import observe
+from messaging.cluster.roll import NodeContainer, Probe
 from messaging.conventions import naming
 from messaging.docker.node_files import DATA_FOLDER
-from messaging.kafka import observe
-from messaging.kafka.roll import NodeContainer, Probe
 from messaging.stack import engines
 from messaging.stack.containers import KAFKA_ROLES
 

@@ -5,13 +5,14 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any
 
+from messaging.cluster import data_folder, node_metrics, routes
+from messaging.cluster.data_folder import DataFolder
+from messaging.cluster.node_findings import newest
+from messaging.cluster.roll import NodeFacts
 from messaging.conventions.naming import BROKER
 from messaging.docker.node_files import NodeFiles
-from messaging.kafka import cluster, data_folder, node_metrics, replica_reads, routes
-from messaging.kafka.data_folder import DataFolder
-from messaging.kafka.node_findings import newest
+from messaging.kafka import cluster, replica_reads
 from messaging.kafka.protocol import Address
-from messaging.kafka.roll import NodeFacts
 from messaging.operations.health import hosts, ports
 from messaging.operations.health.answers import SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer

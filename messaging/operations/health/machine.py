@@ -4,10 +4,10 @@ import logging
 import re
 from collections.abc import Callable, Iterator
 
+from messaging.cluster.findings import Finding, Severity
 from messaging.conventions.naming import PROJECT_LABEL
 from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import MessagingError
-from messaging.kafka.findings import Finding, Severity
 from messaging.operations.health.diagnosis import diagnose
 from messaging.stack import Stack, pulumi_cli
 from messaging.stack.connection import ClusterConnection

@@ -10,9 +10,9 @@ from datetime import datetime
 
 from messaging.admin import formats
 from messaging.admin.backup_status import OLD_SITE_RUNBOOK
+from messaging.cluster.findings import Finding
 from messaging.config.keys import S3
 from messaging.conventions import tokens
-from messaging.kafka.findings import Finding
 from messaging.operations.health.answers import Answers, OldSite
 from messaging.stack import Stack, backup
 

@@ -9,8 +9,8 @@ from contextlib import suppress
 
 import docker
 
-from messaging.kafka import node_metrics
-from messaging.kafka.routes import Route
+from messaging.cluster import node_metrics
+from messaging.cluster.routes import Route
 from messaging.operations.health import hosts
 from messaging.security.credentials import FOLDER
 from messaging.stack import engines

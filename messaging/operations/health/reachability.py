@@ -3,13 +3,12 @@
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
-from messaging.kafka import availability, demotion, routes
-from messaging.kafka.availability import Quorum
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding, Severity
-from messaging.kafka.node_findings import restart_obstacle
-from messaging.kafka.roll import Probe
-from messaging.kafka.routes import Route
+from messaging.cluster import availability, demotion, routes
+from messaging.cluster.findings import Finding, Severity
+from messaging.cluster.node_findings import restart_obstacle
+from messaging.cluster.roll import Probe
+from messaging.cluster.routes import Route
+from messaging.kafka.model import Quorum, View
 from messaging.operations.health.answers import Answers, SurveyedNode
 from messaging.texts.text import counted, short_list
 

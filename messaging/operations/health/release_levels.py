@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from messaging.kafka import cluster
+from messaging.kafka.model import Features
 from messaging.operations.upgrade import released_levels
 from messaging.stack import Stack, engines
 from messaging.stack.containers import StackContainers
@@ -15,7 +15,7 @@ _ONCE = (
 broker's memory and outlives the deadline on a busy host, so it starts at most once in 5 minutes."""
 
 
-def ask(stack: Stack, places: Mapping[str, str], features: Mapping[str, cluster.Features]) -> dict[str, int]:
+def ask(stack: Stack, places: Mapping[str, str], features: Mapping[str, Features]) -> dict[str, int]:
     """Returns the levels by feature. `places` has the address of each broker's Docker host."""
 
     def run(name: str, command: Sequence[str], variables: Mapping[str, str]) -> str:

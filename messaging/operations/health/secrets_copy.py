@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
+from messaging.cluster.findings import Finding
 from messaging.conventions import tokens
-from messaging.kafka.findings import Finding
 from messaging.operations.health.answers import Answers
 from messaging.stack import Stack, encryption
 

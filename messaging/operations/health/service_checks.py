@@ -4,8 +4,8 @@ from collections.abc import Collection, Iterator
 from importlib import import_module
 from typing import Any, Protocol, cast
 
+from messaging.cluster.findings import Finding
 from messaging.conventions import service_table
-from messaging.kafka.findings import Finding
 from messaging.operations.health.answers import Answers
 from messaging.stack import Stack
 from messaging.stack.state import DockerObject

@@ -5,12 +5,11 @@ from collections.abc import Collection, Iterator
 from functools import partial
 
 from messaging.admin import formats
+from messaging.cluster.findings import Finding, Severity
+from messaging.cluster.node_findings import judge_container, not_ready
+from messaging.cluster.roll import Probe
 from messaging.conventions.naming import GIVEN_CERTIFICATE, SCHEMA_REGISTRY, SCHEMAS_TOPIC
-from messaging.kafka.availability import NO_BROKER
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding, Severity
-from messaging.kafka.node_findings import judge_container, not_ready
-from messaging.kafka.roll import Probe
+from messaging.kafka.model import NO_BROKER, View
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer

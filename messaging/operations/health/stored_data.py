@@ -4,13 +4,12 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 
 from messaging.admin import formats
+from messaging.cluster.data_folder import DataFolder, HeldSegment
+from messaging.cluster.findings import Finding, Severity
+from messaging.cluster.roll import Probe
+from messaging.cluster.stored_files import VOTE_FILE
 from messaging.kafka import segments
-from messaging.kafka.availability import Quorum
-from messaging.kafka.cluster import View
-from messaging.kafka.data_folder import DataFolder, HeldSegment
-from messaging.kafka.findings import Finding, Severity
-from messaging.kafka.roll import Probe
-from messaging.kafka.stored_files import VOTE_FILE
+from messaging.kafka.model import Quorum, View
 from messaging.operations.health.answers import Answers
 from messaging.texts.text import counted, short_list
 

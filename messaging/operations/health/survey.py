@@ -5,13 +5,15 @@ from dataclasses import replace
 from typing import Any
 
 from messaging.admin import lookup
+from messaging.cluster import dns_names, observe
+from messaging.cluster.node_findings import newest
+from messaging.cluster.roll import MISSING, NodeContainer, NodeFacts
 from messaging.conventions import service_table
 from messaging.conventions.naming import BROKER
 from messaging.errors import CommandError
-from messaging.kafka import cluster, dns_names, observe, protocol
-from messaging.kafka.node_findings import newest
+from messaging.kafka import cluster, protocol
+from messaging.kafka.model import Features, View
 from messaging.kafka.protocol import Address, NotListeningError, SlowError
-from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.operations.health import (
     access,
     checks,
@@ -274,7 +276,7 @@ class Survey:
     def _facts(
         self, nodes: Sequence[SurveyedNode], addresses: Mapping[str, Address], cluster_id: str = ""
     ) -> dict[str, NodeFacts]:
-        def look(address: Address) -> cluster.View:
+        def look(address: Address) -> View:
             return cluster.read_view(address, cluster_id=cluster_id)
 
         views = {name: self._ask(look, address) for name, address in addresses.items()}
@@ -384,9 +386,7 @@ def _addresses(by_name: Mapping[str, InspectedContainer], state: StackState) -> 
     return {**state.declared.addresses, **advertised}
 
 
-def _settings_and_features(
-    broker: int, address: Address
-) -> tuple[dict[str, str], dict[str, str], cluster.Features]:
+def _settings_and_features(broker: int, address: Address) -> tuple[dict[str, str], dict[str, str], Features]:
     (defaults,) = cluster.configuration(
         address, cluster.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True
     ).values()

@@ -6,7 +6,8 @@ from contextlib import suppress
 from messaging.admin import lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import Record, TopicMetadata
+from messaging.admin.model import Record
+from messaging.kafka.model import TopicMetadata
 from messaging.operations.importing.schemas import FoundSchemas
 from messaging.registry.client import RegistryClient
 from messaging.registry.wire import WireCodec, WireError, id_of

@@ -10,11 +10,11 @@ from typing import Any
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import TopicMetadata
 from messaging.admin.topics import matches_pattern
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.conventions.naming import CANARY_TOPIC
 from messaging.kafka import cluster as nodes
+from messaging.kafka.model import TopicMetadata
 from messaging.kafka.protocol import first_answer
 from messaging.operations.importing.entries import (
     FoundTopic,

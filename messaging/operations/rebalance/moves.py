@@ -15,12 +15,11 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from messaging.admin.formats import size
+from messaging.cluster.findings import command
+from messaging.cluster.leadership import AT_ONCE, misplaced_leaders
 from messaging.errors import CommandError
 from messaging.kafka import cluster
-from messaging.kafka.availability import NO_BROKER
-from messaging.kafka.cluster import Broker
-from messaging.kafka.findings import command
-from messaging.kafka.leadership import AT_ONCE, misplaced_leaders
+from messaging.kafka.model import NO_BROKER, Broker
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.rebalance import placement, throttle
 from messaging.operations.rebalance.placement import Key, Move

@@ -5,11 +5,10 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from messaging.cluster import canary_topic
 from messaging.conventions.naming import OFFSETS_TOPIC, REGISTRY_TOPICS, REPLAYS_TOPIC
 from messaging.errors import CommandError
-from messaging.kafka import canary_topic
-from messaging.kafka.availability import Partition
-from messaging.kafka.cluster import Broker
+from messaging.kafka.model import Broker, Partition
 from messaging.texts.text import short_list
 
 Key = tuple[str, int]

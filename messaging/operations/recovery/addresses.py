@@ -3,8 +3,8 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
+from messaging.cluster.dns_names import DnsName
 from messaging.conventions import tokens
-from messaging.kafka.dns_names import DnsName
 from messaging.stack import platforms
 from messaging.stack.state_file import outputs_in
 

@@ -5,11 +5,12 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionId, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.backup import checkpoints
 from messaging.backup.log.reader import GoneError, LogReader, watermarks
 from messaging.backup.restore.source import SavedLog, SavedTopic, Source
 from messaging.backup.restore.target import present_offsets
+from messaging.kafka.model import PartitionId
 from messaging.registry.client import RegistryClient
 
 

@@ -19,9 +19,9 @@ from messaging.backup.log.batches import UnreadableError
 from messaging.backup.restore.source import Source
 from messaging.backup.store import DamagedError
 from messaging.backup.store.layout import RECORDS
+from messaging.cluster.findings import Severity
 from messaging.conventions.naming import BACKUP, RECOVERING
 from messaging.errors import CommandError, MessagingError
-from messaging.kafka.findings import Severity
 from messaging.operations.health import backup, dns, durability
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.holding import writers_of

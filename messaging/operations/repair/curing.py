@@ -3,9 +3,9 @@
 import logging
 from contextlib import suppress
 
+from messaging.cluster.findings import Finding, ManualChange
 from messaging.errors import CommandError
 from messaging.kafka import cluster
-from messaging.kafka.findings import Finding, ManualChange
 from messaging.kafka.protocol import NodeError
 from messaging.operations.health import checks
 from messaging.operations.health.by_hand import ALL_BROKERS

@@ -3,10 +3,11 @@
 import logging
 from collections.abc import Iterable, Sequence
 
+from messaging.cluster import data_folder, stored_files
+from messaging.cluster.stored_files import IDENTITY_FILE, INDEXES, METADATA_FOLDER, TOPIC_ID_FILE
 from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
-from messaging.kafka import data_folder, segments, stored_files
-from messaging.kafka.stored_files import IDENTITY_FILE, INDEXES, METADATA_FOLDER, TOPIC_ID_FILE
+from messaging.kafka import segments
 from messaging.operations.health.stored_data import BATCH_RUNBOOK, FILES_RUNBOOK
 from messaging.operations.repair import curing, replica_order
 from messaging.operations.restart import RollingRestart

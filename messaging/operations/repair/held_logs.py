@@ -13,13 +13,14 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from functools import cache
 
+from messaging.cluster import salvage
+from messaging.cluster.data_folder import HELD_FILE, HeldSegment
+from messaging.cluster.held_nodes import held_on
+from messaging.cluster.salvage import Gap, LogMend, Patch
+from messaging.cluster.stored_files import INDEXES, METADATA_FOLDER, TOPIC_ID_FILE
 from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
-from messaging.kafka import salvage, segments
-from messaging.kafka.data_folder import HELD_FILE, HeldSegment
-from messaging.kafka.held_nodes import held_on
-from messaging.kafka.salvage import Gap, LogMend, Patch
-from messaging.kafka.stored_files import INDEXES, METADATA_FOLDER, TOPIC_ID_FILE
+from messaging.kafka import segments
 from messaging.operations.health.stored_data import HELD_RUNBOOK
 from messaging.operations.repair import curing, plan, replica_order
 from messaging.operations.restart import RollingRestart

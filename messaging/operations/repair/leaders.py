@@ -3,10 +3,10 @@
 import json
 import logging
 
+from messaging.cluster import demotion, maintenance
+from messaging.cluster.findings import Finding
+from messaging.cluster.node_findings import restart_obstacle
 from messaging.errors import CommandError
-from messaging.kafka import demotion, maintenance
-from messaging.kafka.findings import Finding
-from messaging.kafka.node_findings import restart_obstacle
 from messaging.operations import restart
 from messaging.operations.health import reachability
 from messaging.operations.health.diagnosis import Diagnosis, diagnose_nodes

@@ -3,10 +3,9 @@
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from messaging.cluster.findings import command
 from messaging.conventions.naming import SCHEMAS_TOPIC, data_volume
-from messaging.kafka.availability import NO_BROKER, Partition
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import command
+from messaging.kafka.model import NO_BROKER, Partition, View
 from messaging.stack.declared import Declared
 from messaging.texts.text import counted, short_list
 

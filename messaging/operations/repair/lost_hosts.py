@@ -7,7 +7,7 @@ from messaging.docker import stack_engine
 from messaging.docker.stack_engine import EngineMatch, StackEngine
 from messaging.errors import CommandError
 from messaging.kafka import cluster
-from messaging.kafka.availability import NO_LEADER
+from messaging.kafka.model import NO_LEADER
 from messaging.kafka.protocol import NodeError
 from messaging.stack.containers import HEALTHY_SECONDS, StackContainers
 from messaging.stack.state import DockerObject, KnownHost, StackState

@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from messaging.cluster.findings import Finding, ManualChange
+from messaging.cluster.salvage import LogMend
 from messaging.conventions.naming import BROKER, CONTROLLER, SCHEMA_REGISTRY, SCHEMAS_TOPIC, data_volume
 from messaging.errors import CommandError
-from messaging.kafka.findings import Finding, ManualChange
-from messaging.kafka.salvage import LogMend
 from messaging.operations.health import access, durability, reachability, stored_data
 from messaging.operations.health.diagnosis import Diagnosis
 from messaging.operations.repair.loss import Loss, explain

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from messaging.errors import CommandError
 from messaging.kafka import segments
-from messaging.kafka.availability import Partition
+from messaging.kafka.model import Partition
 from messaging.operations.health.stored_data import BATCH_RUNBOOK
 from messaging.texts.text import short_list
 

@@ -5,12 +5,12 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from messaging.cluster.demotion import Key
+from messaging.cluster.leadership import AT_ONCE, misplaced_leaders
 from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka import cluster
-from messaging.kafka.availability import Partition
-from messaging.kafka.demotion import Key
-from messaging.kafka.leadership import AT_ONCE, misplaced_leaders
+from messaging.kafka.model import Partition
 from messaging.kafka.protocol import NodeError
 from messaging.stack.containers import KafkaNodes, StackContainers
 from messaging.texts.text import short_list

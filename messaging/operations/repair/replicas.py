@@ -10,13 +10,14 @@ from collections.abc import Collection, Iterator
 from functools import partial
 
 from messaging.admin import formats
+from messaging.cluster import stored_files
+from messaging.cluster.data_folder import REBUILD_FILE, HeldSegment
+from messaging.cluster.roll import ProgressTimeout, Verdict
 from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
-from messaging.kafka import cluster, replica_reads, segments, stored_files
-from messaging.kafka.availability import NO_BROKER, Partition
-from messaging.kafka.data_folder import REBUILD_FILE, HeldSegment
+from messaging.kafka import cluster, replica_reads, segments
+from messaging.kafka.model import NO_BROKER, Partition
 from messaging.kafka.protocol import Address
-from messaging.kafka.roll import ProgressTimeout, Verdict
 from messaging.operations.health.stored_data import BATCH_RUNBOOK
 from messaging.operations.maintenance import PATIENCE_SECONDS
 from messaging.operations.repair import batch_copies, held_logs, plan, replica_choice, replica_order

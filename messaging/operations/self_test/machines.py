@@ -10,9 +10,9 @@ from collections.abc import Iterator, Sequence
 
 import docker
 
+from messaging.cluster import routes
 from messaging.docker.node_files import DATA_FOLDER
 from messaging.errors import CommandError
-from messaging.kafka import routes
 from messaging.operations.health import hosts
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.self_test.results import BrokerResult, Latency, RoundTrip

@@ -5,10 +5,10 @@ from contextlib import suppress
 from decimal import Decimal, InvalidOperation
 from typing import Any
 
+from messaging.cluster.shrinking import PARTITIONS, shrinks
 from messaging.conventions.naming import THROTTLES
 from messaging.kafka import cluster
 from messaging.kafka.protocol import NodeError, first_answer
-from messaging.kafka.shrinking import PARTITIONS, shrinks
 from messaging.plugins.kafka.cluster import SECONDS, Cluster, Entry
 from messaging.plugins.provider import schema
 from messaging.plugins.provider.resource import ProviderError, imitates_official

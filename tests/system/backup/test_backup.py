@@ -15,7 +15,6 @@ from kafka.record.default_records import DefaultRecordBatchBuilder
 
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import TopicMetadata
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import contents
 from messaging.backup.archive import records
@@ -27,6 +26,7 @@ from messaging.backup.restore.restoring import Restore
 from messaging.backup.restore.schemas import DELETED, SchemaRestore
 from messaging.backup.restore.source import of_archive
 from messaging.backup.restore.target import TargetTopic
+from messaging.kafka.model import TopicMetadata
 from messaging.kafka.protocol import NodeConnection, NodeError
 from messaging.registry.client import RegistryClient
 from tests.support import letters

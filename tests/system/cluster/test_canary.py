@@ -13,10 +13,10 @@ import requests
 import yaml
 from confluent_kafka.admin import AclBinding, AdminClient, NewTopic
 
+from messaging.cluster import canary_topic
 from messaging.components.dynamic.canary import ExistingCanaryTopicProvider
 from messaging.components.dynamic.existing import login_inputs
 from messaging.conventions.naming import CANARY_TOPIC
-from messaging.kafka import canary_topic
 from messaging.security import client_settings
 from messaging.services.canary import Canary
 from messaging.services.topic_watch import TopicWatch

@@ -7,7 +7,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.kafka.data_folder import HELD_FILE
+from messaging.cluster.data_folder import HELD_FILE
 from tests.support import cluster, harness
 from tests.support.faults import files
 from tests.support.findings import cure, wait_for_finding

@@ -7,8 +7,8 @@ import uuid
 
 import pytest
 
+from messaging.cluster.stored_files import METADATA_FOLDER, OFFSET_FILES
 from messaging.kafka import cluster as kafka
-from messaging.kafka.stored_files import METADATA_FOLDER, OFFSET_FILES
 from tests.support import cluster, harness
 from tests.support.faults import clock, files
 from tests.support.findings import cure, findings, wait_for_finding, wait_until_healthy

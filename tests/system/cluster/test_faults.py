@@ -15,8 +15,8 @@ import pytest
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from messaging.cluster import observe
 from messaging.kafka import cluster as kafka
-from messaging.kafka import observe
 from tests.support import harness, seeds
 from tests.support.cluster import (
     BROKERS,

@@ -4,8 +4,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from messaging.cluster.leadership import misplaced_leaders
 from messaging.kafka import cluster as kafka
-from messaging.kafka.leadership import misplaced_leaders
 from tests.support import cluster, harness
 from tests.support.cluster import BROKERS
 from tests.support.traffic import Traffic

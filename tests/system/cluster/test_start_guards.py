@@ -2,8 +2,8 @@
 
 import pytest
 
+from messaging.cluster.data_folder import CLOCK_FILE
 from messaging.docker.node_files import NodeFiles
-from messaging.kafka.data_folder import CLOCK_FILE
 from tests.support import harness
 from tests.support.findings import cure, wait_for_finding, wait_until_healthy
 from tests.support.ledger import Ledger

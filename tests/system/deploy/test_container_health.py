@@ -4,9 +4,9 @@ import uuid
 
 import pytest
 
+from messaging.cluster.roll import NodeContainer, Probe
 from messaging.conventions.naming import SCHEMA_REGISTRY
 from messaging.docker.docker_engine import health
-from messaging.kafka.roll import NodeContainer, Probe
 from messaging.operations.health import hosts
 from tests.support import harness
 

@@ -6,9 +6,9 @@ Takes Docker, a clone with its history, Maven and twenty minutes.
 import pytest
 import yaml
 
+from messaging.cluster.release import kafka_release
 from messaging.images.catalogue import IMAGES
 from messaging.kafka.cluster import METADATA_VERSION, features
-from messaging.kafka.release import kafka_release
 from tests.support import cluster
 from tests.support.cluster import BROKERS, UP_SECONDS, assert_unnoticed
 from tests.support.releases import COMMITS, install

@@ -7,9 +7,9 @@ import pytest
 
 from messaging.admin import brokers
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import PartitionMetadata, TopicMetadata
 from messaging.admin.timed_reads import Deadline
-from messaging.kafka.cluster import Features, features, log_sizes
+from messaging.kafka.cluster import features, log_sizes
+from messaging.kafka.model import Features, PartitionMetadata, TopicMetadata
 from messaging.kafka.protocol import NodeError
 from tests.fakes.kafka_reader import FakeKafka
 from tests.support.closed_port import CLOSED_ADDRESS

@@ -6,11 +6,11 @@ import pytest
 from kafka.protocol.consumer import FetchRequest, FetchResponse
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.admin.model import PartitionMetadata, TopicMetadata
 from messaging.backup.log import batches
 from messaging.backup.log.brokers import Brokers, Ends, Layout
 from messaging.backup.rounds.records import Records
 from messaging.backup.store import Location, Point, Store, verify
+from messaging.kafka.model import PartitionMetadata, TopicMetadata
 from messaging.kafka.protocol import Address
 
 OUT_OF_RANGE = 1

@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from messaging.cli import health
 from messaging.cli.main import app
-from messaging.kafka.findings import Severity
+from messaging.cluster.findings import Severity
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.diagnosis import judge
 from messaging.operations.health.questions import DiagnosisDeadline, NoAnswer

@@ -6,8 +6,8 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli.main import app
+from messaging.cluster.findings import Finding, ManualChange, Severity
 from messaging.conventions import tokens
-from messaging.kafka.findings import Finding, ManualChange, Severity
 from tests.fakes.pulumi_cli import TOPIC, step
 from tests.unit.streams.catalogues import evolve
 

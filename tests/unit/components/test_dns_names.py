@@ -5,11 +5,11 @@ import socket
 import pulumi
 import pytest
 
+from messaging.cluster import dns_names, routes
+from messaging.cluster.findings import Severity
 from messaging.components import KafkaPlatform
 from messaging.components.plan import client, platform
 from messaging.conventions.kafka_objects import servers_in
-from messaging.kafka import dns_names, routes
-from messaging.kafka.findings import Severity
 from messaging.operations.health import dns
 from messaging.operations.health.answers import Answers
 from messaging.operations.recovery import addresses

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from messaging.cluster.roll import NodeContainer
 from messaging.components.dynamic import scaling
 from messaging.components.dynamic.identity import RETAINED, TO_RETAIN, ClusterIdentityProvider
 from messaging.components.dynamic.provider import Refusal
@@ -12,10 +13,8 @@ from messaging.components.dynamic.scaling import LAST_CHANGE, BrokerDrainProvide
 from messaging.components.plan import platform
 from messaging.components.plan.blueprint import arguments
 from messaging.kafka import cluster
-from messaging.kafka.availability import NO_LEADER, Partition, Quorum
-from messaging.kafka.cluster import Broker, View
+from messaging.kafka.model import NO_LEADER, Broker, Partition, Quorum, View
 from messaging.kafka.protocol import Address, NodeError
-from messaging.kafka.roll import NodeContainer
 from messaging.stack.containers import KafkaNodes
 from messaging.streams.model import Catalogue
 from tests.support.default_settings import HOSTS, PRODUCTION

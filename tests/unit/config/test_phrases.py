@@ -3,12 +3,12 @@
 import pulumi
 import pytest
 
+from messaging.cluster.findings import Finding
 from messaging.components.dynamic import identity, provider
 from messaging.components.dynamic.provider import EmptyProvider, Refusal
 from messaging.components.platform_arguments import errors_of
 from messaging.config import settings
 from messaging.config.sources import ArgumentSources
-from messaging.kafka.findings import Finding
 from messaging.streams import rights
 from messaging.streams.arguments import read_stream
 from messaging.texts.phrases import CATALOGUE_FILE, for_any_program, for_stream, phrase, stack_key

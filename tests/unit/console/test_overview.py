@@ -6,9 +6,10 @@ import pytest
 
 from messaging.admin import dead_letters, formats, timed_reads, topics
 from messaging.admin.messages import Query, read
-from messaging.admin.model import ConfigEntry, PartitionMetadata, TopicMetadata, Watermarks
+from messaging.admin.model import ConfigEntry, Watermarks
 from messaging.admin.timed_reads import Deadline, gather
 from messaging.console.views import overview
+from messaging.kafka.model import PartitionMetadata, TopicMetadata
 
 
 def entry(name, value, *, default=True):

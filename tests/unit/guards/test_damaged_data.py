@@ -5,10 +5,10 @@ from unittest.mock import Mock
 
 import pytest
 
+from messaging.cluster.data_folder import DataFolder, HeldSegment
+from messaging.cluster.roll import NodeContainer, NodeFacts, Probe
 from messaging.errors import CommandError
-from messaging.kafka.availability import Partition
-from messaging.kafka.data_folder import DataFolder, HeldSegment
-from messaging.kafka.roll import NodeContainer, NodeFacts, Probe
+from messaging.kafka.model import Partition
 from messaging.operations.health import diagnosis
 from messaging.operations.health.answers import Answers, SurveyedNode
 from messaging.operations.repair import damaged_files, plan, replica_order

@@ -5,14 +5,13 @@ from unittest.mock import Mock
 
 import pytest
 
+from messaging.cluster.roll import NodeContainer
 from messaging.components.dynamic import scaling
 from messaging.components.dynamic.provider import Refusal
 from messaging.components.dynamic.scaling import BrokerDrainProvider
 from messaging.kafka import cluster
-from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.cluster import Broker, View
+from messaging.kafka.model import Broker, Partition, Quorum, View
 from messaging.kafka.protocol import Address, NodeError
-from messaging.kafka.roll import NodeContainer
 from messaging.operations.rebalance import moves
 from messaging.stack.containers import KafkaNodes
 

@@ -7,6 +7,8 @@ from unittest.mock import Mock
 import pytest
 from pulumi.runtime import rpc
 
+from messaging.cluster import observe, roll
+from messaging.cluster.roll import NodeContainer, NodeFacts
 from messaging.components.dynamic import broker_gate, broker_guard, canary_report, gate
 from messaging.components.dynamic.broker_gate import BrokerGateProvider
 from messaging.components.dynamic.engine_guard import EngineGuardProvider
@@ -17,11 +19,9 @@ from messaging.config import site
 from messaging.config.keys import DEDICATED
 from messaging.docker import stack_engine
 from messaging.docker.docker_engine import NoAnswerError
-from messaging.kafka import cluster, observe, roll, wanted_topics
-from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.cluster import Broker, View
+from messaging.kafka import cluster, wanted_topics
+from messaging.kafka.model import Broker, Partition, Quorum, View
 from messaging.kafka.protocol import NodeError
-from messaging.kafka.roll import NodeContainer, NodeFacts
 from tests.fakes import docker_api
 from tests.fakes.topic_sizes import existing
 from tests.support.default_settings import IMAGES, PRODUCTION_IMAGES

@@ -8,11 +8,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from messaging.cluster import observe
+from messaging.cluster.roll import NodeContainer, NodeFacts, RollNode
 from messaging.conventions.naming import REPAIRING
-from messaging.kafka import observe
-from messaging.kafka.availability import Quorum
-from messaging.kafka.cluster import Broker, View
-from messaging.kafka.roll import NodeContainer, NodeFacts, RollNode
+from messaging.kafka.model import Broker, Quorum, View
 from messaging.operations.maintenance import NodeWatcher
 from messaging.plugins.cli.find import NoCliError
 from messaging.stack import Stack

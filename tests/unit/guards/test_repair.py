@@ -13,11 +13,11 @@ from typer.testing import CliRunner
 from messaging.cli import consent
 from messaging.cli import containers as container_commands
 from messaging.cli import repair as repair_command
+from messaging.cluster.findings import Finding, ManualChange
+from messaging.cluster.roll import Verdict
 from messaging.conventions import tokens
 from messaging.errors import MessagingError
 from messaging.kafka import cluster
-from messaging.kafka.findings import Finding, ManualChange
-from messaging.kafka.roll import Verdict
 from messaging.operations import maintenance
 from messaging.operations.repair import curing, holds, killed_run, plan, run
 from messaging.stack import Stack

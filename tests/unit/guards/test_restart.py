@@ -6,9 +6,9 @@ from unittest.mock import MagicMock, Mock
 import pytest
 from docker.errors import APIError
 
+from messaging.cluster.roll import NodeContainer, NodeFacts, RollNode, Verdict
 from messaging.conventions.naming import Owner
 from messaging.errors import CommandError
-from messaging.kafka.roll import NodeContainer, NodeFacts, RollNode, Verdict
 from messaging.operations import restart
 
 STATES = {"kafka-1": "running", "kafka-2": "exited"}

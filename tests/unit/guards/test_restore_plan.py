@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 from confluent_kafka import KafkaError, KafkaException
 
-from messaging.admin.model import Group, PartitionMetadata, TopicMetadata
+from messaging.admin.model import Group
 from messaging.backup import checkpoints
 from messaging.backup.log import writer
 from messaging.backup.restore import points
@@ -16,6 +16,7 @@ from messaging.backup.store import Gap
 from messaging.conventions.naming import OFFSETS_TOPIC
 from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import MessagingError
+from messaging.kafka.model import PartitionMetadata, TopicMetadata
 from tests.support.stores import batch
 from tests.unit.guards.saved import MESSAGES, save
 

@@ -7,9 +7,9 @@ from unittest.mock import MagicMock
 
 import pytest
 
+from messaging.cluster.roll import NodeContainer, NodeFacts, RollNode, Verdict
 from messaging.conventions.naming import Owner
 from messaging.errors import CommandError
-from messaging.kafka.roll import NodeContainer, NodeFacts, RollNode, Verdict
 from messaging.operations import restart
 from messaging.stack.containers import StackContainers
 

@@ -10,12 +10,12 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli import main
+from messaging.cluster.roll import Verdict
 from messaging.docker.docker_engine import NoAnswerError
 from messaging.errors import CommandError, MessagingError
 from messaging.kafka import cluster
-from messaging.kafka.availability import Quorum
+from messaging.kafka.model import Quorum
 from messaging.kafka.protocol import NodeError
-from messaging.kafka.roll import Verdict
 from messaging.operations import maintenance, maintenance_plan
 from messaging.operations.health import services
 from messaging.operations.health.diagnosis import diagnose

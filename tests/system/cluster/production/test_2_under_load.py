@@ -11,8 +11,8 @@ import pytest
 import requests
 from confluent_kafka.admin import AdminClient
 
+from messaging.cluster.leadership import misplaced_leaders
 from messaging.kafka import cluster as kafka
-from messaging.kafka.leadership import misplaced_leaders
 from tests.support import harness
 from tests.support.cluster import (
     BROKERS,

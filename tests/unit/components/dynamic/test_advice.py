@@ -2,8 +2,8 @@
 
 import pytest
 
+from messaging.cluster.findings import with_stack
 from messaging.components.dynamic.provider import EmptyProvider, Refusal
-from messaging.kafka.findings import with_stack
 
 
 def test_each_command_gets_the_stack_once_and_only_ours_get_the_platform():

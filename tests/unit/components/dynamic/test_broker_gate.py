@@ -4,13 +4,15 @@ from collections import defaultdict
 
 import pytest
 
+from messaging.cluster import observe
+from messaging.cluster.findings import Finding
+from messaging.cluster.roll import NodeContainer, NodeFacts, Verdict
 from messaging.components.dynamic import broker_gate, canary_report, restart_check, start_check
 from messaging.components.dynamic.provider import Refusal
 from messaging.docker.docker_engine import NoAnswerError
-from messaging.kafka import cluster, observe
-from messaging.kafka.findings import Finding
+from messaging.kafka import cluster
+from messaging.kafka.model import View
 from messaging.kafka.protocol import NodeError
-from messaging.kafka.roll import NodeContainer, NodeFacts, Verdict
 
 GO = Verdict(passes=True, progress=(0, 0, 0, 0, 0))
 WAIT = Verdict(passes=False, reasons=("orders-0 is at its minimum",), progress=(0, 0, 0, 1, 3_000_000))
@@ -452,7 +454,7 @@ def test_a_move_is_checked_until_the_container_has_left(monkeypatch, before, fou
 def test_preview_refuses_a_restart_beside_a_stopped_node_unless_that_gets_a_new_container_first(
     monkeypatch, stopped, restarted, refused
 ):
-    view = cluster.View(cluster_id="c", brokers=(), partitions=())
+    view = View(cluster_id="c", brokers=(), partitions=())
     facts = {
         f"kafka-{number}": NodeFacts(
             container=NodeContainer(

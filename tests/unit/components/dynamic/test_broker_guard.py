@@ -5,8 +5,7 @@ import pytest
 from messaging.components.dynamic.broker_guard import BrokerGuardProvider
 from messaging.components.dynamic.provider import Refusal
 from messaging.kafka import cluster
-from messaging.kafka.availability import Partition
-from messaging.kafka.cluster import Broker, View
+from messaging.kafka.model import Broker, Partition, View
 from messaging.kafka.protocol import NodeError
 
 NODES = [

@@ -4,9 +4,11 @@ from types import SimpleNamespace
 
 import pytest
 
+from messaging.cluster import canary_topic
 from messaging.components.dynamic import existing
 from messaging.components.dynamic.canary import CanaryTopicProvider, ExistingCanaryTopicProvider
-from messaging.kafka import canary_topic, cluster
+from messaging.kafka import cluster
+from messaging.kafka.model import Broker
 from messaging.kafka.protocol import NodeError
 
 OWN = {
@@ -34,7 +36,7 @@ def kafka(monkeypatch):
 
     monkeypatch.setattr(canary_topic, "_create", create)
     monkeypatch.setattr(
-        canary_topic, "describe", lambda *_, **__: ([cluster.Broker(id=1, rack=None)], state.partitions)
+        canary_topic, "describe", lambda *_, **__: ([Broker(id=1, rack=None)], state.partitions)
     )
     monkeypatch.setattr(cluster, "check_cluster_id", lambda *_, **__: None)
     monkeypatch.setattr(cluster, "elect", lambda *_: None)

@@ -2,10 +2,11 @@
 
 import pytest
 
+from messaging.cluster.availability import Problems
 from messaging.components.dynamic import gate
 from messaging.components.dynamic.provider import Refusal
 from messaging.kafka import cluster
-from messaging.kafka.availability import Partition, Problems, Quorum
+from messaging.kafka.model import Broker, Partition, Quorum, View
 from messaging.kafka.protocol import NodeError
 
 NODE = {"id": 1, "name": "kafka-dev", "host": "localhost", "port": 9092}
@@ -155,7 +156,7 @@ def test_leaderless_partition_at_the_timeout_fails_the_wait_unless_it_soon_gets_
     wait(iter([*[BELOW] * 99, *[leaderless] * 20, *[Problems()] * 3]), timeout=30)
 
 
-BROKERS = tuple(cluster.Broker(id=number, rack=None) for number in (1, 2, 3))
+BROKERS = tuple(Broker(id=number, rack=None) for number in (1, 2, 3))
 
 
 class Nodes:
@@ -171,7 +172,7 @@ class Nodes:
         partitions = self.partitions[address.port - 9092]
         if partitions is None:
             raise NodeError(f"{address} does not answer")
-        return cluster.View(cluster_id=cluster_id, brokers=BROKERS, partitions=partitions)
+        return View(cluster_id=cluster_id, brokers=BROKERS, partitions=partitions)
 
     def inputs(self, timeout=60.0):
         return {

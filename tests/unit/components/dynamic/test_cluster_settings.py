@@ -4,7 +4,7 @@ import pytest
 
 from messaging.components.dynamic.cluster_settings import ClusterSettingsProvider
 from messaging.components.dynamic.provider import Refusal
-from messaging.kafka.availability import Partition
+from messaging.kafka.model import Partition
 from messaging.report import by_hand
 from messaging.report.preview import Diagnostic
 from tests.fakes.broker_settings import NODES, props

@@ -2,11 +2,10 @@
 
 import pytest
 
+from messaging.cluster import observe
+from messaging.cluster.roll import NodeContainer, NodeFacts
 from messaging.components.dynamic.identity import ClusterIdentityProvider
-from messaging.kafka import observe
-from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.cluster import Broker, View
-from messaging.kafka.roll import NodeContainer, NodeFacts
+from messaging.kafka.model import Broker, Partition, Quorum, View
 
 IDS = (1, 2, 3)
 RUNNING = NodeContainer(state="running", built_from="h")

@@ -5,8 +5,8 @@ from unittest.mock import Mock
 import pytest
 
 from messaging.admin.acls import HiddenAclsError
+from messaging.cluster.findings import Severity
 from messaging.conventions import tokens
-from messaging.kafka.findings import Severity
 from messaging.operations.health import access, diagnosis
 from messaging.operations.health.answers import Answers
 from messaging.operations.health.questions import NotShownError

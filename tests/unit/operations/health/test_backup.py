@@ -6,8 +6,8 @@ from dataclasses import replace
 import pytest
 
 from messaging.admin.backup_status import BackupStatus
-from messaging.kafka.findings import Severity
-from messaging.kafka.roll import NodeContainer
+from messaging.cluster.findings import Severity
+from messaging.cluster.roll import NodeContainer
 from messaging.operations.health.answers import Answers, ServiceAnswer
 from messaging.operations.health.diagnosis import Diagnosis
 from messaging.operations.health.hosts import InspectedContainer

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from messaging.kafka.findings import Severity
+from messaging.cluster.findings import Severity
 from messaging.operations.health import bridge
 
 RELEASED = {"broker": "mqtt://m", "connected": True, "behindSeconds": 0, "problem": "", "streams": ["s"]}

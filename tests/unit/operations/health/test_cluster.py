@@ -7,14 +7,14 @@ from functools import partial
 
 import pytest
 
+from messaging.cluster import observe
+from messaging.cluster.findings import ManualChange, Severity
+from messaging.cluster.roll import NodeContainer, NodeFacts, Probe
 from messaging.conventions import tokens
 from messaging.conventions.naming import GIVEN_EXPIRES
-from messaging.kafka import cluster, observe
-from messaging.kafka.availability import NO_LEADER, Partition, Quorum
-from messaging.kafka.cluster import Broker, Features, View
-from messaging.kafka.findings import ManualChange, Severity
+from messaging.kafka import cluster
+from messaging.kafka.model import NO_LEADER, Broker, Features, Partition, Quorum, View
 from messaging.kafka.protocol import Address
-from messaging.kafka.roll import NodeContainer, NodeFacts, Probe
 from messaging.operations.health import checks, diagnosis
 from messaging.operations.health.answers import Answers, ServiceAnswer, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer

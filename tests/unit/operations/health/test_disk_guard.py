@@ -5,10 +5,10 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.kafka.data_folder import DataFolder
-from messaging.kafka.findings import Severity
-from messaging.kafka.node_findings import judge_container
-from messaging.kafka.roll import NodeContainer
+from messaging.cluster.data_folder import DataFolder
+from messaging.cluster.findings import Severity
+from messaging.cluster.node_findings import judge_container
+from messaging.cluster.roll import NodeContainer
 from messaging.operations.health import disk_guard
 from messaging.operations.health.answers import Answers, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer

@@ -6,10 +6,10 @@ from datetime import date
 
 import pytest
 
+from messaging.cluster.findings import Severity
 from messaging.conventions import tokens
 from messaging.conventions.naming import CANARY_TOPIC, OFFSETS_TOPIC
 from messaging.conventions.urns import Urn
-from messaging.kafka.findings import Severity
 from messaging.operations.health import durability, waivers
 from messaging.operations.repair import plan
 from messaging.report.drift import HealthFinding

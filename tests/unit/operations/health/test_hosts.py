@@ -5,9 +5,9 @@ from contextlib import nullcontext
 import docker
 import pytest
 
+from messaging.cluster.node_findings import judge_container, not_ready
+from messaging.cluster.roll import NodeContainer
 from messaging.conventions.naming import BROKER
-from messaging.kafka.node_findings import judge_container, not_ready
-from messaging.kafka.roll import NodeContainer
 from messaging.operations.health import hosts
 from messaging.stack import engines
 

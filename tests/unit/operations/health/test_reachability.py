@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.kafka import cluster, demotion, node_metrics
-from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.cluster import Broker, View
-from messaging.kafka.data_folder import DataFolder
-from messaging.kafka.findings import Severity
+from messaging.cluster import demotion, node_metrics
+from messaging.cluster.data_folder import DataFolder
+from messaging.cluster.findings import Severity
+from messaging.cluster.roll import NodeContainer, NodeFacts, Probe
+from messaging.cluster.routes import THIS_MACHINE, routes_between
+from messaging.kafka import cluster
+from messaging.kafka.model import Broker, Partition, Quorum, View
 from messaging.kafka.protocol import Address
-from messaging.kafka.roll import NodeContainer, NodeFacts, Probe
-from messaging.kafka.routes import THIS_MACHINE, routes_between
 from messaging.operations.health import diagnosis
 from messaging.operations.health.answers import Answers, SurveyedNode
 from messaging.operations.health.hosts import InspectedContainer

@@ -9,8 +9,7 @@ import pytest
 from messaging.cli.health import EXIT_CODES
 from messaging.errors import CommandError
 from messaging.kafka import cluster
-from messaging.kafka.availability import NO_LEADER, Quorum
-from messaging.kafka.cluster import Features, View
+from messaging.kafka.model import NO_LEADER, Features, Quorum, View
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.health import release_levels, survey
 from messaging.operations.health.diagnosis import diagnose

@@ -4,12 +4,11 @@ from itertools import cycle
 
 import pytest
 
+from messaging.cluster.roll import NodeContainer
 from messaging.errors import CommandError
 from messaging.kafka import cluster
-from messaging.kafka.availability import Partition
-from messaging.kafka.cluster import Broker, View
+from messaging.kafka.model import Broker, Partition, View
 from messaging.kafka.protocol import Address
-from messaging.kafka.roll import NodeContainer
 from messaging.operations.rebalance import moves as rebalance
 from messaging.operations.rebalance.moves import Goal
 from messaging.stack.containers import KafkaNodes

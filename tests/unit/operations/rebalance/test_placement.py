@@ -10,8 +10,7 @@ from hypothesis import strategies as st
 
 from messaging.conventions.naming import REPLAYS_TOPIC
 from messaging.errors import CommandError
-from messaging.kafka.availability import Partition
-from messaging.kafka.cluster import Broker
+from messaging.kafka.model import Broker, Partition
 from messaging.operations.rebalance.placement import is_platform_topic, loads, plan
 
 ROOT = Path(__file__).parents[4]

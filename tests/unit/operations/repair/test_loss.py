@@ -4,8 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.kafka.availability import NO_BROKER, Partition
-from messaging.kafka.cluster import Broker, View
+from messaging.kafka.model import NO_BROKER, Broker, Partition, View
 from messaging.operations.repair.loss import Loss, assess, explain
 from messaging.stack.declared import NOTHING
 

@@ -7,10 +7,10 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging.cli import context, repair
+from messaging.cluster.findings import Finding, Severity
 from messaging.conventions.tokens import TOPIC
 from messaging.errors import CommandError
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding, Severity
+from messaging.kafka.model import View
 from messaging.operations.repair import plan, run
 
 EMPTY = View(cluster_id="c", brokers=(), partitions=())

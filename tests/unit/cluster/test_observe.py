@@ -2,11 +2,11 @@
 
 import pytest
 
-from messaging.kafka import cluster, observe
-from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.cluster import Broker, View
+from messaging.cluster import observe
+from messaging.cluster.roll import NodeContainer
+from messaging.kafka import cluster
+from messaging.kafka.model import Broker, Partition, Quorum, View
 from messaging.kafka.protocol import Address, NodeError
-from messaging.kafka.roll import NodeContainer
 
 SIZES = {
     9091: {("orders", 0): 1000, ("orders", 1): 500},

@@ -5,11 +5,10 @@ from dataclasses import replace
 from hypothesis import given
 from hypothesis import strategies as st
 
+from messaging.cluster import availability
+from messaging.cluster.canary_topic import replicas
 from messaging.conventions.naming import CANARY_TOPIC
-from messaging.kafka import availability
-from messaging.kafka.availability import NO_BROKER, Partition
-from messaging.kafka.canary_topic import replicas
-from messaging.kafka.cluster import Broker
+from messaging.kafka.model import NO_BROKER, Broker, Partition
 from messaging.operations.rebalance.placement import plan
 
 

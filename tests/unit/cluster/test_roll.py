@@ -4,10 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.cluster import Broker, View
-from messaging.kafka.protocol import Address
-from messaging.kafka.roll import (
+from messaging.cluster.roll import (
     NodeContainer,
     NodeFacts,
     ProgressTimeout,
@@ -17,6 +14,8 @@ from messaging.kafka.roll import (
     decide_move,
     move_refusal,
 )
+from messaging.kafka.model import Broker, Partition, Quorum, View
+from messaging.kafka.protocol import Address
 
 NEW = "new"
 OLD = "old"

@@ -8,14 +8,14 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from messaging.cluster.node_findings import outdated_partitions
+from messaging.cluster.roll import MISSING, NodeContainer, NodeFacts
 from messaging.conventions.naming import BUILT_FROM_LABEL
 from messaging.docker.data_folders import missing_folder
 from messaging.docker.docker_engine import DockerEngineError, address_of, connected
 from messaging.kafka import cluster
-from messaging.kafka.cluster import View
-from messaging.kafka.node_findings import outdated_partitions
+from messaging.kafka.model import View
 from messaging.kafka.protocol import Address, NodeError, NotListeningError, SlowError
-from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts
 from messaging.security.credentials import Login
 
 _NANO = 10**9

@@ -9,7 +9,7 @@ from typing import Any
 
 from messaging.conventions.naming import CANARY_TOPIC
 from messaging.kafka import cluster
-from messaging.kafka.cluster import Broker
+from messaging.kafka.model import Broker
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, call, error_name
 
 SETTINGS = {"cleanup.policy": "delete", "retention.ms": "3600000", "segment.ms": "3600000"}

@@ -7,7 +7,8 @@ import sys
 import pytest
 from kafka.record import MemoryRecordsBuilder
 
-from messaging.kafka import data_folder, segments, stored_files
+from messaging.cluster import data_folder, stored_files
+from messaging.kafka import segments
 
 FIRST = "orders-0/00000000000000000000"
 NEWEST = "orders-0/00000000000000000100"

@@ -7,7 +7,8 @@ an update starts. The image itself is not inspected.
 import re
 from collections.abc import Mapping, Sequence
 
-from messaging.kafka.cluster import METADATA_VERSION, Features
+from messaging.kafka.cluster import METADATA_VERSION
+from messaging.kafka.model import Features
 
 _TAGGED = re.compile(
     r"(?:^|/)(?:(cp-(?:kafka|server|enterprise-kafka))|kafka|kafka-native):v?(\d+)\.(\d+)(?:[.-][\w.-]+)?(?:@\S+)?$"

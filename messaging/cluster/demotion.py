@@ -7,7 +7,7 @@ a stopped broker, it still follows the new leaders and votes.
 
 from collections.abc import Collection, Iterable, Mapping
 
-from messaging.kafka.availability import Partition
+from messaging.kafka.model import Partition
 
 Key = tuple[str, int]
 RECORD_FILE = "messaging-demoted.json"

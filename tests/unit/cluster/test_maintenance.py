@@ -5,10 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from messaging.kafka.availability import Partition, Quorum
-from messaging.kafka.cluster import Broker, View
-from messaging.kafka.maintenance import have_caught_up, may_replace, may_stop, restart_order
-from messaging.kafka.roll import NodeContainer, NodeFacts, RollNode
+from messaging.cluster.maintenance import have_caught_up, may_replace, may_stop, restart_order
+from messaging.cluster.roll import NodeContainer, NodeFacts, RollNode
+from messaging.kafka.model import Broker, Partition, Quorum, View
 
 BROKERS = (1, 2, 3, 4, 5)
 NODES = [

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from itertools import chain, pairwise
 
+from messaging.cluster.data_folder import HeldSegment
 from messaging.kafka import segments
-from messaging.kafka.data_folder import HeldSegment
 from messaging.kafka.segments import Batch, Segment
 
 

@@ -5,8 +5,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
-from messaging.kafka import demotion, stored_files
-from messaging.kafka.stored_files import METADATA_FOLDER, PARTITION_FOLDER, TOPIC_ID_FILE
+from messaging.cluster import demotion, stored_files
+from messaging.cluster.stored_files import METADATA_FOLDER, PARTITION_FOLDER, TOPIC_ID_FILE
 
 REBUILD_FILE = "messaging-rebuild.json"
 """In the data folder of a broker that rebuilds replicas: the brokers that each partition should have."""

@@ -2,15 +2,8 @@
 
 import pytest
 
-from messaging.kafka.availability import (
-    NO_BROKER,
-    NO_LEADER,
-    Partition,
-    Problems,
-    Quorum,
-    missing,
-    unserved,
-)
+from messaging.cluster.availability import Problems, missing, unserved
+from messaging.kafka.model import NO_BROKER, NO_LEADER, Partition, Quorum
 from messaging.texts.text import SHOWN
 
 NOW = 1_700_000_000_000

@@ -6,9 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from messaging.kafka import availability
-from messaging.kafka.availability import Quorum
-from messaging.kafka.cluster import View
+from messaging.cluster import availability
+from messaging.kafka.model import Quorum, View
 from messaging.kafka.protocol import Address
 from messaging.texts.phrases import phrase, stack_key
 from messaging.texts.text import counted, short_list

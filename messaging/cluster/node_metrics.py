@@ -8,7 +8,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from messaging.kafka.availability import CAUGHT_UP_WITHIN_MS, Quorum
+from messaging.kafka.model import CAUGHT_UP_WITHIN_MS, Quorum
 
 _RAFT = re.compile(r"^kafka_server_raft_metrics_current_(leader|epoch)(?:\{.*\})? (\S+)$", re.MULTILINE)
 

@@ -2,12 +2,11 @@
 
 import pytest
 
-from messaging.kafka import leadership
-from messaging.kafka.availability import Partition
-from messaging.kafka.cluster import Broker, View
-from messaging.kafka.leadership import AT_ONCE, LeaderRebalance, misplaced_leaders
+from messaging.cluster import leadership
+from messaging.cluster.leadership import AT_ONCE, LeaderRebalance, misplaced_leaders
+from messaging.cluster.roll import NodeFacts
+from messaging.kafka.model import Broker, Partition, View
 from messaging.kafka.protocol import Address, NodeError
-from messaging.kafka.roll import NodeFacts
 
 ADDRESSES = {f"kafka-{node}": Address(host="localhost", port=9091 + node) for node in (1, 2, 3)}
 IDS = {f"kafka-{node}": node for node in (1, 2, 3)}

@@ -7,10 +7,9 @@ throughout.
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
-from messaging.kafka import availability, roll
-from messaging.kafka.availability import Quorum
-from messaging.kafka.cluster import View
-from messaging.kafka.roll import NodeFacts, RollNode, Verdict
+from messaging.cluster import availability, roll
+from messaging.cluster.roll import NodeFacts, RollNode, Verdict
+from messaging.kafka.model import Quorum, View
 from messaging.texts.text import counted, short_list
 
 _LEAST_QUORUM = 3

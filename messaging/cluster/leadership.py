@@ -8,10 +8,10 @@ partitions and those at once, which clients notice as a pause.
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 
-from messaging.kafka.availability import Partition
-from messaging.kafka.cluster import View, elect
+from messaging.cluster.roll import NodeFacts
+from messaging.kafka.cluster import elect
+from messaging.kafka.model import Partition, View
 from messaging.kafka.protocol import NodeError
-from messaging.kafka.roll import NodeFacts
 
 AT_ONCE = 40
 """Partitions whose leaders move together; a warm broker takes over that many in a fraction of a second."""

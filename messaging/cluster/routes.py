@@ -7,7 +7,7 @@ although neither its followers nor its clients get through to it.
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
-from messaging.kafka.availability import Partition
+from messaging.kafka.model import Partition
 
 THIS_MACHINE = ""
 _PUBLISHED = ("EXTERNAL", "OUTSIDE")

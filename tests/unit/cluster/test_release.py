@@ -2,8 +2,8 @@
 
 import pytest
 
+from messaging.cluster.release import kafka_release, older
 from messaging.images.catalogue import NAMESPACE
-from messaging.kafka.release import kafka_release, older
 
 
 @pytest.mark.parametrize(

@@ -2,14 +2,8 @@
 
 import pytest
 
-from messaging.kafka.availability import (
-    NO_LEADER,
-    Partition,
-    Quorum,
-    interrupted,
-    obstacles,
-    quorum_obstacle,
-)
+from messaging.cluster.availability import interrupted, obstacles, quorum_obstacle
+from messaging.kafka.model import NO_LEADER, Partition, Quorum
 
 
 def partition(in_sync, *, replicas="123", least=2, number=0):

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
+from messaging.cluster.data_folder import HELD_FILE, HeldSegment, held_segment
 from messaging.docker.node_files import NodeFiles
-from messaging.kafka.data_folder import HELD_FILE, HeldSegment, held_segment
 from messaging.texts.text import short_list
 
 

@@ -4,11 +4,10 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Protocol
 
-from messaging.kafka import availability
-from messaging.kafka.availability import NO_LEADER, Quorum
-from messaging.kafka.cluster import View
-from messaging.kafka.findings import Finding, Severity, command
-from messaging.kafka.roll import MISSING, NodeContainer, NodeFacts, Probe
+from messaging.cluster import availability
+from messaging.cluster.findings import Finding, Severity, command
+from messaging.cluster.roll import MISSING, NodeContainer, NodeFacts, Probe
+from messaging.kafka.model import NO_LEADER, Quorum, View
 from messaging.texts.phrases import phrase, stack_key
 
 _KILLED = 137
