@@ -5,7 +5,7 @@ has moved forward shows as a gap, and then as offsets beyond the log's end or as
 moved back shows as a step back. Neither a gap nor a step proves damage: compaction and transactions leave
 gaps, and librdkafka itself goes back if a log was cut. But only damage shows the same step on a second fetch.
 
-clients/node/src/offsetOrder.ts does the same.
+clients/node/src/consuming/offsetOrder.ts does the same.
 """
 
 from bisect import bisect_left

@@ -42,10 +42,14 @@ def test_a_policy_cannot_register_under_the_folders_name_where_no_pack_would_ser
 
 def test_node_client_has_no_import_cycle():
     """Imports of types and lazy `require` calls count, too. The error lists the modules of a cycle."""
+    source = PROJECT / "clients" / "node" / "src"
     imports = {
-        path.stem: re.findall(r"""\b(?:from|import|require)[ (]+["']\./(\w+)""", path.read_text())
-        for path in (PROJECT / "clients" / "node" / "src").glob("*.ts")
+        path: [
+            (path.parent / f"{name}.ts").resolve()
+            for name in re.findall(r"""\b(?:from|import|require)[ (]+["'](\.[\w./]+)""", path.read_text())
+        ]
+        for path in source.rglob("*.ts")
     }
 
-    assert "producer" in imports["index"]
+    assert source / "errors.ts" in imports[source / "login" / "secrets.ts"]
     TopologicalSorter(imports).prepare()

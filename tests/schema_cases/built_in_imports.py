@@ -39,7 +39,7 @@ def texts():
         node.append(f'  ["{file.name}", "{text}"],')
     return {
         ROOT / "messaging/languages/protobuf/built_in.py": "\n".join([*python, "}", ""]),
-        ROOT / "clients/node/src/protobufBuiltIn.ts": "\n".join([*node, "]);", ""]),
+        ROOT / "clients/node/src/protobuf/builtIn.ts": "\n".join([*node, "]);", ""]),
     }
 
 

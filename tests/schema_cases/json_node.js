@@ -1,7 +1,7 @@
 // Reads [schema, [JSON text, …]] pairs, and prints for each text whether the client reads it, and whether it writes it.
 const { readFileSync } = require("node:fs");
 
-const { coder } = require("../../clients/node/dist/json");
+const { coder } = require("../../clients/node/dist/json/coder");
 
 const header = Buffer.from([0, 0, 0, 0, 1]);
 const coderOf = (schema) => coder({ id: 1, header, schema, shared: new Map() });

@@ -2,7 +2,7 @@
 
 const { readFileSync } = require("node:fs");
 
-const { coder } = require(`${process.argv[2]}/protobuf`);
+const { coder } = require(`${process.argv[2]}/protobuf/coder`);
 
 const UNPACK = {
   same: (value) => value,

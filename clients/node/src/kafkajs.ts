@@ -2,7 +2,7 @@
 
 import type { ConsumerConfig, Kafka, Logger } from "kafkajs";
 
-import { authorities } from "./authorities";
+import { authorities } from "./login/authorities";
 import { SettingsError } from "./errors";
 import type { Log } from "./librdkafka";
 import type { Settings } from "./transport";

@@ -2,9 +2,9 @@
 
 import { SettingsError } from "./errors";
 import { library } from "./library";
-import { accountOf } from "./oauthSettings";
+import { accountOf } from "./login/oauthSettings";
 import { refusedConnection, refusedLogin } from "./refusals";
-import { TokenLogin } from "./tokenLogin";
+import { TokenLogin } from "./login/tokenLogin";
 import type { KafkaError, Settings } from "./transport";
 
 /** Severities are those of syslog: 3 is an error, 4 a warning, 7 for debugging. */

@@ -6,10 +6,10 @@ import https from "node:https";
 import { text as read } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { authorities } from "./authorities";
+import { authorities } from "./login/authorities";
 import { RegistryError, SettingsError } from "./errors";
-import type { Bearer, BearerSettings } from "./oauthSettings";
-import { parsed, refusalAdvice } from "./tokens";
+import type { Bearer, BearerSettings } from "./login/oauthSettings";
+import { parsed, refusalAdvice } from "./login/tokens";
 
 const ANSWER_MS = 5_000;
 const INVALID_SCHEMA = 42201;

@@ -2,15 +2,15 @@
 
 import type { Kafka } from "kafkajs";
 
-import { readPem } from "./authorities";
+import { readPem } from "./login/authorities";
 import { REFRESH, REFRESH_MS } from "./cutOffBroker";
 import { SettingsError } from "./errors";
 import { FIXED, refuseIgnored } from "./ignored";
 import { isKafka, settingsOf } from "./kafkajs";
 import { type Log, createClient } from "./librdkafka";
-import { BEARER_SETTINGS, bearerOf, type BearerSettings, OAUTH_SETTINGS } from "./oauthSettings";
+import { BEARER_SETTINGS, bearerOf, type BearerSettings, OAUTH_SETTINGS } from "./login/oauthSettings";
 import type { RegistryAccess, RegistrySettings } from "./registry";
-import { secret } from "./secrets";
+import { secret } from "./login/secrets";
 import type { Settings } from "./transport";
 
 export interface Connection {

@@ -2,7 +2,7 @@
 
 import { type Attributes, context, type Context, type Link, propagation, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, trace, type Tracer } from "@opentelemetry/api";
 
-import type { Message } from "./message";
+import type { Message } from "./consuming/message";
 import { finished } from "./results";
 import type { Headers } from "./transport";
 

@@ -4,8 +4,8 @@ import { types } from "node:util";
 
 import type { Schema, Type as AvscType } from "avsc";
 
-import { copyOfDate } from "./logical";
-import { nameOf, type RecordType, shortName, type Type, type Union } from "./schema";
+import { copyOfDate } from "./avro/logical";
+import { nameOf, type RecordType, shortName, type Type, type Union } from "./avro/schema";
 
 /** What JavaScript cannot tell apart by a value alone. */
 const FAMILIES: Partial<Record<Type["kind"], string>> = {

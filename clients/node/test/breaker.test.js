@@ -3,7 +3,7 @@ const assert = require("node:assert/strict");
 const { randomInt } = require("node:crypto");
 const { test } = require("node:test");
 
-const { Breaker, FIRST_PAUSE, LONGEST_PAUSE } = require("../dist/breaker");
+const { Breaker, FIRST_PAUSE, LONGEST_PAUSE } = require("../dist/consuming/breaker");
 
 test("one at a time tries what is down, after a pause, and decides for all", () => {
   for (let course = 0; course < 300; course++) {

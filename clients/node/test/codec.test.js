@@ -5,7 +5,7 @@ const { afterEach, beforeEach, test } = require("node:test");
 const { Codec, MEMORY, PATIENCE } = require("../dist/codec");
 const { InvalidMessage, RegistryError, Unreadable } = require("../dist/errors");
 const { classOf } = require("../dist/letters");
-const { Reading } = require("../dist/reading");
+const { Reading } = require("../dist/consuming/reading");
 const { broken, record, registry } = require("./registry");
 
 const GOOD = {

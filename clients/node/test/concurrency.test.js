@@ -6,7 +6,7 @@ const { setTimeout: takeTime } = require("node:timers/promises");
 const { ErrorHandlingService, Producer, SettingsError, Unavailable, Unprocessable } = require("../dist");
 const { queuesOf } = require("../dist/letters");
 const librdkafka = require("../dist/librdkafka");
-const { readNote } = require("../dist/progressNote");
+const { readNote } = require("../dist/byKey/progressNote");
 const { cluster, records } = require("./cluster");
 const { until } = require("./until");
 

@@ -7,7 +7,7 @@ const { setImmediate: nextTurn } = require("node:timers/promises");
 
 const { ErrorHandlingService, InvalidMessage, Producer, SettingsError, Unavailable } = require("../dist");
 const { queuesOf } = require("../dist/letters");
-const { LibrdkafkaReader } = require("../dist/reader");
+const { LibrdkafkaReader } = require("../dist/consuming/reader");
 const { ofConsumer } = require("../dist/settings");
 const { cluster, records } = require("./cluster");
 const { registry } = require("./registry");

@@ -2,8 +2,8 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
-const { DamageGate, fetchIn } = require("../dist/damage");
-const { handOutDamage } = require("../dist/fetching");
+const { DamageGate, fetchIn } = require("../dist/consuming/damage");
+const { handOutDamage } = require("../dist/consuming/fetching");
 
 const BAD_MESSAGE = { code: -199, message: "Local: Bad message format" };
 const LOG_END = { getWatermarkOffsets: () => ({ highOffset: 100 }), queryWatermarkOffsets: (...all) => all.at(-1)(null, { highOffset: 100 }) };

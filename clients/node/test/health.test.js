@@ -3,9 +3,9 @@ const assert = require("node:assert/strict");
 const { after, before, describe, test } = require("node:test");
 
 const { ErrorHandlingService, Producer, SettingsError } = require("../dist");
-const { DamageGate } = require("../dist/damage");
-const { Vitals } = require("../dist/health");
-const { JoinState } = require("../dist/joinState");
+const { DamageGate } = require("../dist/consuming/damage");
+const { Vitals } = require("../dist/consuming/health");
+const { JoinState } = require("../dist/consuming/joinState");
 const { cluster } = require("./cluster");
 const { until } = require("./until");
 

@@ -3,8 +3,8 @@ const { test } = require("node:test");
 
 const { AnySchema, DoubleValueSchema, Int64ValueSchema, OptionSchema, StructSchema, TimestampSchema, UninterpretedOptionSchema } = require("@bufbuild/protobuf/wkt");
 
-const { coder } = require("../dist/json");
-const { messageOf } = require("../dist/protobufValues");
+const { coder } = require("../dist/json/coder");
+const { messageOf } = require("../dist/protobuf/values");
 
 test("Protobuf refuses what it would write as something else", () => {
   assert.equal(messageOf(TimestampSchema, "1970-01-02T00:00:00Z").seconds, 86_400n);

@@ -6,7 +6,7 @@ const { test } = require("node:test");
 
 const { ErrorHandlingService, InvalidMessage } = require("../dist");
 const { letter } = require("../dist/letters");
-const { Processor } = require("../dist/processor");
+const { Processor } = require("../dist/consuming/processor");
 
 const original = {
   topic: "readings",

@@ -6,10 +6,10 @@ const { text } = require("node:stream/consumers");
 const { test } = require("node:test");
 
 const ANSWERS = require("../../../tests/unit/security/token_answers.json");
-const { accountOf } = require("../dist/oauthSettings");
+const { accountOf } = require("../dist/login/oauthSettings");
 const { Registry } = require("../dist/registry");
 const { connection } = require("../dist/settings");
-const { Tokens } = require("../dist/tokens");
+const { Tokens } = require("../dist/login/tokens");
 
 /** Takes secrets only in the form. It is also a registry that takes only the token `accepted`. */
 async function startProvider(context) {

@@ -2,9 +2,9 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
-const { ANY, LANES, LaneDealer, murmur2, partitionOf } = require("../dist/pacingLayout");
-const { Backlog, HOLD_MS, LATE_MS, Schedule } = require("../dist/pacingSchedule");
-const { DIRECT, PacedTopic } = require("../dist/pacingTopic");
+const { ANY, LANES, LaneDealer, murmur2, partitionOf } = require("../dist/pacing/layout");
+const { Backlog, HOLD_MS, LATE_MS, Schedule } = require("../dist/pacing/schedule");
+const { DIRECT, PacedTopic } = require("../dist/pacing/topic");
 const { mayPace } = require("../dist/settings");
 
 const TWO = { leaders: [1, 2], lanes: [0, 1] };

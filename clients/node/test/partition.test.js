@@ -2,7 +2,7 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
-const { Partition } = require("../dist/partition");
+const { Partition } = require("../dist/consuming/partition");
 const { until } = require("./until");
 
 const record = (offset) => ({ topic: "t", partition: 0, offset, timestamp: 0, key: null, value: null, headers: [] });

@@ -6,9 +6,9 @@ const { once } = require("node:events");
 const { after, before, test } = require("node:test");
 
 const { library } = require("../dist/library");
-const { LibrdkafkaReader } = require("../dist/reader");
+const { LibrdkafkaReader } = require("../dist/consuming/reader");
 const { ofConsumer } = require("../dist/settings");
-const { LibrdkafkaWriter } = require("../dist/writer");
+const { LibrdkafkaWriter } = require("../dist/sending/writer");
 const { cluster } = require("./cluster");
 const { until } = require("./until");
 

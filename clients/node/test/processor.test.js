@@ -5,13 +5,13 @@ const { setImmediate: nextTurn } = require("node:timers/promises");
 const { runInNewContext } = require("node:vm");
 
 const { ErrorHandlingService, InvalidMessage, RegistryError, Unavailable } = require("../dist");
-const { Breaker } = require("../dist/breaker");
-const { BATCH_BYTES } = require("../dist/collector");
+const { Breaker } = require("../dist/consuming/breaker");
+const { BATCH_BYTES } = require("../dist/consuming/collector");
 const { Unreadable } = require("../dist/errors");
-const { Partition } = require("../dist/partition");
-const { Processor } = require("../dist/processor");
-const { BYTES, Reading } = require("../dist/reading");
-const { rulesOf } = require("../dist/rules");
+const { Partition } = require("../dist/consuming/partition");
+const { Processor } = require("../dist/consuming/processor");
+const { BYTES, Reading } = require("../dist/consuming/reading");
+const { rulesOf } = require("../dist/consuming/rules");
 const { deliver, deliverBatches, message } = require("../dist/testing");
 const { until } = require("./until");
 

@@ -2,9 +2,9 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
-const { Backlog } = require("../dist/backlog");
-const { NotingCommits } = require("../dist/notingCommits");
-const { isFinished, keyHash, MOST_KEYS, plainProgress, readNote, writeNote } = require("../dist/progressNote");
+const { Backlog } = require("../dist/byKey/backlog");
+const { NotingCommits } = require("../dist/byKey/notingCommits");
+const { isFinished, keyHash, MOST_KEYS, plainProgress, readNote, writeNote } = require("../dist/byKey/progressNote");
 const SHARED = require("../../../tests/unit/client/progress_notes.json");
 const { until } = require("./until");
 

@@ -2,10 +2,10 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
-const { Backlog } = require("../dist/backlog");
-const { MOST_KEYS, plainProgress, readNote, writeNote } = require("../dist/progressNote");
-const { Schedule } = require("../dist/schedule");
-const { Throttle } = require("../dist/throttle");
+const { Backlog } = require("../dist/byKey/backlog");
+const { MOST_KEYS, plainProgress, readNote, writeNote } = require("../dist/byKey/progressNote");
+const { Schedule } = require("../dist/byKey/schedule");
+const { Throttle } = require("../dist/byKey/throttle");
 
 const record = (offset, key) => ({ offset, key: key === null ? null : Buffer.from(String(key)), value: null, headers: [] });
 const backlogAfter = (inherited) => new Backlog(inherited, () => true);

@@ -4,12 +4,12 @@ const { once } = require("node:events");
 const { createServer } = require("node:net");
 const { test } = require("node:test");
 
-const { Allowance, CALM_MS, FIRST_BYTES, PAUSE_MS } = require("../dist/allowance");
-const { Pending } = require("../dist/pending");
-const { guilty } = require("../dist/refusedBatches");
-const { Screen } = require("../dist/screen");
+const { Allowance, CALM_MS, FIRST_BYTES, PAUSE_MS } = require("../dist/sending/allowance");
+const { Pending } = require("../dist/sending/pending");
+const { guilty } = require("../dist/sending/refusedBatches");
+const { Screen } = require("../dist/sending/screen");
 const { ofProducer } = require("../dist/settings");
-const { BEHIND_MS, LibrdkafkaWriter } = require("../dist/writer");
+const { BEHIND_MS, LibrdkafkaWriter } = require("../dist/sending/writer");
 const { until } = require("./until");
 
 const HOUR = 3_600_000;

@@ -2,11 +2,11 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
-const { Breaker } = require("../dist/breaker");
+const { Breaker } = require("../dist/consuming/breaker");
 const { Codec } = require("../dist/codec");
 const { SettingsError, Unreadable } = require("../dist/errors");
-const { Processor } = require("../dist/processor");
-const { rulesOf } = require("../dist/rules");
+const { Processor } = require("../dist/consuming/processor");
+const { rulesOf } = require("../dist/consuming/rules");
 
 const [GOOD, ODD, AVRO] = [1, 2, 3];
 const SCHEMAS = {

@@ -3,7 +3,7 @@
 Confluent's registry keeps all references of a schema, also the indirect ones, in one table by name. It
 resolves these names against the outermost schema's `$id`, but each `$ref` against the file that has it. Its
 serializer for Python does not resolve the names. All agree only if no name has a slash, and no file an `$id`.
-`testingJsonFiles.ts` does the same for the Node.js test kit.
+`testing/jsonFiles.ts` does the same for the Node.js test kit.
 """
 
 import json

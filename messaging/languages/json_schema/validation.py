@@ -1,4 +1,4 @@
-"""Builds validators that give the same verdicts as those of the Node.js client (`jsonValidation.ts`)."""
+"""Builds validators that give the same verdicts as those of the Node.js client (`json/validation.ts`)."""
 
 import json
 import math

@@ -1,7 +1,7 @@
 """Finds the files that the patterns of a catalogue's `include` match. Pure.
 
 Case matters on every system, so that a laptop and CI read the same files. The test kit for Node.js has the
-same rules in ``testingDocument.ts``.
+same rules in ``testing/document.ts``.
 """
 
 import re

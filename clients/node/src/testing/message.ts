@@ -1,0 +1,49 @@
+/** Messages that come from no broker. */
+
+import { Message } from "../consuming/message";
+import { notHeaders, notOptions } from "../mistakes";
+import { BYTES } from "../consuming/reading";
+import { type Header, type Headers, listed } from "../transport";
+
+export interface MessageOptions {
+  /** As the handler gets it. Default: null. */
+  key?: unknown;
+  /** Text becomes a Buffer, as in Kafka. */
+  headers?: Headers;
+  /** The name of its stream. Default: "test". */
+  topic?: string;
+  /** `deliver` keeps the order, and makes batches, within each partition. Default: 0. */
+  partition?: number;
+  /** `deliver` raises it if it is not above that of the message before. Default: 0. */
+  offset?: string | number;
+  /** Milliseconds since 1970. Default: the present time. */
+  timestamp?: number;
+  /** For calling a handler directly; `deliver` counts by itself. Default: 1. */
+  attempt?: number;
+}
+
+const OPTIONS = ["key", "headers", "topic", "partition", "offset", "timestamp", "attempt"];
+
+/** A message for a handler; null is a tombstone. No schema checks it: `FakeProducer.messages` has checked ones. */
+export function message<Value>(value: Value, options: MessageOptions = {}): Message<Value> {
+  const mistake = notOptions("the second argument", options, OPTIONS) ?? notHeaders(options.headers);
+  if (mistake) throw new TypeError(`${mistake}. Call message(value, { ${OPTIONS.join(", ")} })`);
+  const { key = null, headers = {}, topic = "test", partition = 0, offset = 0, timestamp = Date.now(), attempt = 1 } = options;
+  const valueAs = (_: Buffer, { typeName }: { typeName: string }): Value => {
+    if ((value as { $typeName?: string }).$typeName === typeName) return value;
+    throw new TypeError(`valueAs needs a ${typeName}: pass one to message(), or use FakeProducer.messages()`);
+  };
+  const position = { topic, partition, offset: Number(offset), timestamp };
+  const rawKey = typeof key === "string" || key instanceof Uint8Array ? Buffer.from(key) : null;
+  const record = { ...position, key: rawKey, value: value === null ? null : Buffer.alloc(0), headers: stored(listed(headers)) };
+  return new Message(value, record, { ...BYTES, key: () => key, valueAs }, attempt);
+}
+
+/** Headers as a consumer gets them. */
+export function stored(headers: Header[]): Header[] {
+  return headers.map(([name, content]) => [name, asBytes(content)]);
+}
+
+export function asBytes(content: Buffer | string | null | undefined): Buffer | null {
+  return content === null || content === undefined ? null : Buffer.from(content);
+}

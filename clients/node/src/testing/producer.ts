@@ -1,0 +1,167 @@
+/** The real producer, with a catalogue in the place of brokers and registry. */
+
+import { fileURLToPath } from "node:url";
+
+import { Codec } from "../codec";
+import { SettingsError } from "../errors";
+import { Message } from "../consuming/message";
+import { notOptions, notText } from "../mistakes";
+import { Parts, Producer } from "../sending/producer";
+import { BYTES } from "../consuming/reading";
+import { hiddenTopics, INVALID_RECORD, INVALID_TIMESTAMP, MESSAGE_TOO_LARGE, refusedMessage, UNKNOWN_PARTITION } from "../refusals";
+import { Catalogue } from "./catalogue";
+import { readDocument } from "./document";
+import { type Limits, limitsOf } from "./limits";
+import { asBytes, stored } from "./message";
+import { grouped, type Headers, type Outgoing, type Rec, type Settings, type Writer } from "../transport";
+import { snapshot } from "../values";
+
+const UNKNOWN_TOPIC = 3;
+/** About what Kafka adds to a single message before it compares it with the topic's limit. */
+const RECORD_BYTES = 70;
+
+/** A message that a FakeProducer has accepted. `messages` has its partition and timestamp. */
+export interface Sent {
+  topic: string;
+  /** As it was given; otherwise as it was taken from the value's fields. */
+  key: Message["key"];
+  /** A copy of what was given. */
+  value: Message["value"];
+  /** As they were given, with those of `inject` and `tracing`. */
+  headers: Headers;
+}
+
+export interface FakeOptions {
+  /** Writes tracing headers, as for `Producer`. */
+  inject?: (carrier: Record<string, string>) => void;
+  /** Makes each message a span, as for `Producer`. */
+  tracing?: boolean;
+  /** Whether `messages` has text for decimals and Dates for times, as a consumer with this option gets. Default: false. */
+  logicalTypes?: boolean;
+}
+
+/** A Producer that connects to nothing. It checks messages, and rejects, as the real one does. */
+export class FakeProducer extends Producer {
+  /** The accepted messages, in the order of the calls. Await `send` or `close` before you read it. */
+  readonly sent: Sent[] = [];
+  readonly #topics: FakeTopics;
+  readonly #codec: Codec;
+  readonly #sending = new Set<Promise<unknown>>();
+
+  /** `schemas` is the folder with `streams.yaml` and its schemas. */
+  constructor(schemas: string | URL, options: FakeOptions = {}) {
+    const folder = schemas instanceof URL ? fileURLToPath(schemas) : schemas;
+    const mistake = notText("folder", folder) ?? notOptions("the second argument", options, ["inject", "logicalTypes", "tracing"]);
+    if (mistake) throw new TypeError(`${mistake}. Call new FakeProducer("schemas", { inject, logicalTypes, tracing })`);
+    const { logicalTypes, ...ofProducer } = options;
+    const document = readDocument(folder);
+    const topics = new FakeTopics(new Catalogue(folder, document), limitsOf(document));
+    super(new Parts(new Codec(topics.catalogue), topics) as unknown as Settings, ofProducer);
+    this.#topics = topics;
+    this.#codec = new Codec(topics.catalogue, undefined, logicalTypes);
+  }
+
+  override send(...call: Parameters<Producer["send"]>): Promise<string> {
+    const [topic, value, more] = call;
+    return this.#keep(topic, more?.partition, value, more?.key, () => super.send(...call));
+  }
+
+  override sendBytes(...call: Parameters<Producer["sendBytes"]>): Promise<string> {
+    const [topic, value, key, , more] = call;
+    return this.#keep(topic, more?.partition, value, key, () => super.sendBytes(...call));
+  }
+
+  override async close(): Promise<void> {
+    await Promise.allSettled(this.#sending);
+    await super.close();
+  }
+
+  /** What was sent to a topic as a consumer reads it, with the schema's defaults and types. */
+  async messages(topic: string): Promise<Message[]> {
+    await Promise.allSettled(this.#sending);
+    const declared = this.#topics.catalogue.topics.get(topic);
+    if (!declared) throw new SettingsError(hiddenTopics(new Map([[topic, UNKNOWN_TOPIC]]), {}).join());
+    const decoder = declared.isPlain ? BYTES : this.#codec;
+    const messages: Message[] = [];
+    for (const record of this.#topics.recordsOf(topic)) {
+      await decoder.fetch(topic, record.value, record.key);
+      messages.push(new Message(record.value && decoder.value(topic, record.value), record, decoder, 1));
+    }
+    return messages;
+  }
+
+  async #keep(topic: string, partition: number | null | undefined, value: unknown, key: unknown, send: () => Promise<string>): Promise<string> {
+    const entry: Sent = { topic, key: snapshot(key), value: snapshot(value), headers: {} };
+    const sending = send().then(
+      async (offset) => {
+        const record = this.#topics.logOf(topic, partition ?? 0)[Number(offset)]!;
+        entry.headers = grouped(this.#topics.givenHeaders.get(record) ?? []);
+        if (record.key && (key ?? null) === null) await this.#codec.fetch(topic, null, record.key);
+        entry.key ??= snapshot(this.#codec.key(topic, record.key));
+        return offset;
+      },
+      (error: unknown) => {
+        if (this.sent.includes(entry)) this.sent.splice(this.sent.indexOf(entry), 1);
+        throw error;
+      },
+    );
+    this.sent.push(entry);
+    this.#sending.add(sending);
+    return await sending.finally(() => this.#sending.delete(sending));
+  }
+}
+
+/** Refuses what brokers would. A message without a partition goes to the first. */
+class FakeTopics implements Writer {
+  readonly givenHeaders = new Map<Rec, Rec["headers"]>();
+  readonly #records = new Map<string, Rec[]>();
+  readonly #logs = new Map<string, Rec[]>();
+
+  constructor(
+    readonly catalogue: Catalogue,
+    private readonly limitsOf: (topic: string) => Limits,
+  ) {}
+
+  /** The records of a partition, by offset. */
+  logOf(topic: string, partition: number): Rec[] {
+    const name = `${topic} ${partition}`;
+    if (!this.#logs.has(name)) this.#logs.set(name, []);
+    return this.#logs.get(name)!;
+  }
+
+  recordsOf(topic: string): Rec[] {
+    return this.#records.get(topic) ?? [];
+  }
+
+  send(outgoing: Outgoing): Promise<string> {
+    const { topic, key, value, headers, partition = 0 } = outgoing;
+    const records = this.recordsOf(topic);
+    const content = { key: asBytes(key), value: asBytes(value), headers: stored(headers) };
+    const log = this.logOf(topic, partition);
+    const now = Date.now();
+    const timestamp = this.limitsOf(topic).isAppendTime ? now : (outgoing.timestamp ?? now);
+    const record = { topic, partition, offset: log.length, timestamp, ...content };
+    const code = this.#refusal(record, now);
+    if (code) return Promise.reject(refusedMessage(Object.assign(new Error(`Kafka's error ${code}`), { code }), { ...outgoing, ...content }, {}));
+    log.push(record);
+    records.push(record);
+    this.#records.set(topic, records);
+    this.givenHeaders.set(record, headers);
+    return Promise.resolve(String(record.offset));
+  }
+
+  close(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  #refusal({ topic, partition, timestamp, key, value, headers }: Rec, now: number): number | undefined {
+    const declared = this.catalogue.topics.get(topic);
+    if (!declared) return UNKNOWN_TOPIC;
+    const { partitions, aheadMs, behindMs } = this.limitsOf(topic);
+    if (partition >= partitions) return UNKNOWN_PARTITION;
+    const bytes = [key, value, ...headers.flat()].reduce((sum, part) => sum + (part?.length ?? 0), RECORD_BYTES);
+    if (bytes > declared.largestBytes) return MESSAGE_TOO_LARGE;
+    if (declared.isCompacted && key === null) return INVALID_RECORD;
+    return timestamp > now + aheadMs || timestamp < now - behindMs ? INVALID_TIMESTAMP : undefined;
+  }
+}
