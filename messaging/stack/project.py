@@ -10,8 +10,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-from messaging.config import keys, misplaced, rules
-from messaging.config.fields import describe
 from messaging.conventions import recovered
 from messaging.conventions.naming import Owner
 from messaging.conventions.recovered import Recovered
@@ -61,12 +59,17 @@ class StackFiles:
     @cached_property
     def _file_config(self) -> Mapping[str, Any]:
         """The configuration by keys without prefix; only the project's if the stack has no file."""
+        from messaging.config import keys, rules  # loaded late: short commands do not need them
+
         values = configuration(self._project, self._stack)
         return mapping(rules.tidied(values, keys.TREE))
 
     @cached_property
     def _checked_config(self) -> Mapping[str, Any]:
         """The same, unless a key would have no effect. The keys of a user's own program are not checked."""
+        from messaging.config import misplaced
+        from messaging.config.fields import describe
+
         config = with_prefixes(self._project, self._stack)
         if self.project == PREFIX or f"{self.project}:environment" in config:
             checked = misplaced.sort(self.project, self._project, self._stack, config)

@@ -4,7 +4,7 @@ import json
 import sys
 
 _UNGUARDED = (
-    "from messaging.plugins.cli import command, docker_check; "
+    "from messaging.wrapper import command, docker_check; "
     "command.flag_check.safe_arguments = lambda run: run.arguments; "
     "docker_check.refuse_another = lambda *_: None; command.main()"
 )

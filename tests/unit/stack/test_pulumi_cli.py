@@ -23,7 +23,7 @@ COMMAND = (
 )
 PRINTING = """\
 import os
-from messaging.plugins.cli import closed_pipes
+from messaging.wrapper import closed_pipes
 closed_pipes.relay_output()
 os.execv("/bin/sh", ["sh", "-c", "echo first; read -r _; head -c 1000000 /dev/zero"])
 """

@@ -103,6 +103,17 @@ def test_a_newer_sdk_gets_its_plugin_and_the_state_of_an_earlier_release_keeps_i
     assert (find.STAND_INS / "resource-docker-v5.1.0" / "pulumi-resource-docker").exists()
 
 
+def test_a_plugin_that_an_earlier_release_starts_by_another_name_is_renewed(machine):
+    provide.provide(os.environ)
+    start = next(find.STAND_INS.glob("*/pulumi-resource-docker"))
+    current = start.read_text()
+    start.write_text(current.replace("messaging.plugins", "plugins"))
+
+    provide.provide(os.environ)
+
+    assert start.read_text() == current
+
+
 def test_changed_language_host_is_built_without_rebuilding_the_cli(machine, monkeypatch):
     first = provide.provide(os.environ)
     monkeypatch.setattr(find, "HOST", script(machine / "host" / "main.go", "package main").parent)
