@@ -204,7 +204,7 @@ bytecode: $(VENV)/.installed
 
 lock: $(VENV)/.installed ## renew the lock files from pyproject.toml (UPGRADE=yes: with the newest releases)
 	@$(LOCK) --output-file requirements.lock pyproject.toml
-	@$(LOCK) --extra dev --constraint requirements.lock --output-file requirements-dev.lock pyproject.toml
+	@$(LOCK) --extra dev --no-strip-markers --constraint requirements.lock --output-file requirements-dev.lock pyproject.toml
 	@# Only pulumi-policy holds protobuf back, and the image has no Pulumi.
 	@grep -o '^[a-z][^ ]*' requirements.lock | grep -v '^protobuf==' | $(LOCK) --no-annotate --constraint - \
 		--python-version $$($(BIN)/python -c 'from messaging.own_image import PYTHON; print(PYTHON)') \
