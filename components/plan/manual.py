@@ -99,11 +99,7 @@ def _sources() -> dict[str, str]:
 
 def _text(page: bytes) -> str:
     """Decodes a page. Unreadable characters are replaced: an editor's encoding must not stop an update."""
-    try:
-        text = text_of(page)
-    except ValueError:
-        text = page.decode(errors="replace")
-    return text.replace("\r\n", "\n")
+    return text_of(page, errors="replace").replace("\r\n", "\n")
 
 
 def _with_anchor(heading: re.Match[str]) -> str:

@@ -312,10 +312,7 @@ def _text(name: str, settings: Mapping[str, str], faults: list[str]) -> str:
     if settings.get(f"{name}.pem"):
         return settings[f"{name}.pem"]
     data = b"" if file in {"", "probe"} else _read(f"{name}.location", file, faults)
-    try:
-        return text_of(data)
-    except ValueError:  # the text between the certificates may have any encoding
-        return data.decode(errors="replace")
+    return text_of(data, errors="replace")  # the text between the certificates may have any encoding
 
 
 def _read(name: str, file: str, faults: list[str]) -> bytes:
@@ -328,8 +325,8 @@ def _read(name: str, file: str, faults: list[str]) -> bytes:
 
 def _store(name: str, file: str, data: bytes, password: str, faults: list[str]) -> str:
     """The PEM texts in one of Java's stores, the key first."""
-    if b"-----BEGIN" in data:
-        return data.decode(errors="replace")
+    if "-----BEGIN" in (text := text_of(data, errors="replace")):
+        return text
     from cryptography.hazmat.primitives import serialization
     from cryptography.hazmat.primitives.serialization import pkcs12
 

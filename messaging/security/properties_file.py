@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from messaging.errors import CommandError
-from messaging.texts.text import read_bytes, text_of
+from messaging.texts.text import read_text
 
 _BLANKS = " \t\f"
 _LINE_END = re.compile(r"\r\n|\r|\n")
@@ -40,22 +40,15 @@ class Entry:
 
 
 def read(file: Path) -> str:
-    """Return a file's text. What is not UTF-8 is ISO 8859-1, the encoding of Java's properties."""
+    """Return a file's text."""
     try:
-        data = read_bytes(file)
-        try:
-            return text_of(data)
-        except ValueError:
-            if b"\0" in data:  # no text at all, such as a key store
-                raise
-            return data.decode("latin-1")
+        return read_text(file)
     except (OSError, ValueError) as error:
         raise CommandError(f"{file} cannot be read: {error}") from None
 
 
 def entries(text: str, faults: dict[int, str]) -> list[Entry]:
     """Return the entries of a file in either form. Add to ``faults``, by line, what cannot be read."""
-    text = text.removeprefix("\ufeff")
     lines = {
         number: line
         for number, line in enumerate(map(str.strip, _LINE_END.split(text)), start=1)

@@ -1,12 +1,13 @@
 """Reads text files up to a size limit, and shortens values, lists and errors for messages."""
 
-import codecs
 import re
 import shlex
 import traceback
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import IO
+
+import webencodings
 
 from messaging.errors import MessagingError
 
@@ -50,14 +51,23 @@ def read_stream(stream: IO[bytes], limit: int = MAX_FILE_BYTES) -> bytes:
     return b"".join(chunks)
 
 
-def text_of(data: bytes) -> str:
-    """Decodes UTF-8 with or without a byte order mark, or UTF-16."""
-    encoding = "utf-16" if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
+def text_of(data: bytes, *, errors: str = "strict") -> str:
+    """Decodes UTF-8, or what a byte order mark names: UTF-8 or UTF-16. Raises a ValueError with the line."""
     try:
-        return data.decode(encoding)
+        text: str = webencodings.decode(data, "utf-8", errors)[0]
     except UnicodeDecodeError as error:
-        line = data[: error.start].count(b"\n") + 1
-        raise ValueError(f"line {line} is not valid UTF-8: save it as UTF-8") from None
+        line = error.object[: error.start].decode(error.encoding).count("\n") + 1
+        raise ValueError(f"line {line} is not valid {error.encoding.upper()}: save it as UTF-8") from None
+    return text
+
+
+def streamed_text(lines: Iterable[bytes]) -> Iterator[str]:
+    """Decodes as `text_of` does, line by line. Invalid bytes become surrogates, or raise a UnicodeError."""
+    decoder = webencodings.IncrementalDecoder("utf-8", "surrogateescape")
+    for number, line in enumerate(lines):
+        # Otherwise a first line that is shorter than a byte order mark would wait for the second.
+        yield decoder.decode(line, final=number == 0 and len(line) < len("\N{BYTE ORDER MARK}".encode()))
+    yield decoder.decode(b"", final=True)
 
 
 def short_list(names: Sequence[str], *, shown: int = SHOWN) -> str:

@@ -44,7 +44,7 @@ def test_an_application_gets_few_packages_and_sends_a_message(wheel, tmp_path, r
     registry.versions["readings-value"] = [
         json.dumps({"type": "record", "name": "Reading", "fields": [{"name": "celsius", "type": "double"}]})
     ]
-    lent = package.needed(["confluent-kafka", "pyyaml", "requests"])
+    lent = package.needed(["confluent-kafka", "pyyaml", "requests", "webencodings"])
     environment = package.environment(tmp_path / "environment", wheel, lent=lent)
 
     package.pip(environment, "check")

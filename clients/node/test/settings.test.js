@@ -153,6 +153,10 @@ test("passwords come from files, however an editor has saved them", (context) =>
     assert.equal(connection().kafka["sasl.password"], "a:ü ");
     assert.deepEqual(connection().registry.auth, { username: "a", password: "ü " });
   }
+  writeFileSync(file, Buffer.from("\ufeffa:ü", "utf16le").swap16());
+  assert.equal(connection().kafka["sasl.password"], "a:ü");
+  writeFileSync(file, "a:ü", "latin1");
+  assert.throws(() => connection(), (error) => error instanceof SettingsError && /line 1 .*UTF-8/.test(error.message));
 });
 
 test("a producer gives up a hanging broker early, unless it could write twice", () => {

@@ -1,6 +1,5 @@
 """Reads lines from a file or a pipe: UTF-8, UTF-16 as Windows writes it, or any bytes."""
 
-import codecs
 import io
 import itertools
 import json
@@ -15,7 +14,7 @@ from pathlib import Path
 from typing import IO
 
 from messaging.errors import CommandError, MessagingError
-from messaging.texts.text import MIB
+from messaging.texts.text import MIB, streamed_text, text_of
 
 log = logging.getLogger(__name__)
 
@@ -88,12 +87,13 @@ def _warning_of_returns(lines: Iterator[tuple[int, bytes]]) -> Iterator[tuple[in
 def _whole_json_advice(content: bytes) -> str:
     """Say how to convert a file that is one JSON array or one indented object; empty for any other."""
     try:
-        document = json.loads(content)
+        text = text_of(content)
+        document = json.loads(text)
     except (ValueError, RecursionError):
         return ""
     if isinstance(document, list):
         return "this is a JSON array, but produce takes one message a line: convert it with `jq -c '.[]'`"
-    if isinstance(document, dict) and content.strip(b"\0\r\n ").count(b"\n"):
+    if isinstance(document, dict) and "\n" in text.strip():
         return "this JSON has several lines, but produce takes one message a line: convert it with `jq -c .`"
     return ""
 
@@ -111,10 +111,7 @@ def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
     """Yield non-empty lines with their numbers, as UTF-8 unless `raw`. Only line feeds end a line."""
     pieces: Iterator[bytes] = iter(partial(stream.readline, MIB), b"")
     if not raw:
-        first = next(pieces, b"")
-        pieces = itertools.chain([first.removeprefix(codecs.BOM_UTF8)], pieces)
-        if first.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-            pieces = _from_utf16(pieces)
+        pieces = _as_utf8(pieces)
     number = 1
     line = bytearray()
     for given in itertools.chain(pieces, [None]):
@@ -132,12 +129,12 @@ def _lines(stream: IO[bytes], *, raw: bool) -> Iterator[tuple[int, bytes]]:
             line = bytearray()
 
 
-def _from_utf16(pieces: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the same text as UTF-8, in pieces that have a line feed only at their end."""
+def _as_utf8(pieces: Iterable[bytes]) -> Iterator[bytes]:
+    """Yield the text as UTF-8, in pieces that have a line feed only at their end. Invalid lines stay so."""
     try:
-        for text in codecs.iterdecode(pieces, "utf-16"):
-            yield from io.BytesIO(text.encode())
+        for text in streamed_text(pieces):
+            yield from io.BytesIO(text.encode(errors="surrogatepass"))
     except UnicodeDecodeError as error:
         raise CommandError(
-            f"the input has the byte order mark of UTF-16, but is not valid UTF-16: {error.reason}"
+            f"the input is not valid {error.encoding.upper()} ({error.reason}): save it as UTF-8"
         ) from None

@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from messaging.errors import CommandError
 from messaging.security import properties_file
 from messaging.security.client_settings import CONNECTION, ClientSettingsError, options, parse
 from tests.support import harness
@@ -37,7 +38,7 @@ class Reader {
         "bootstrap.servers a:1,b:2\n\tsecurity.protocol\tSSL  ",
         "bootstrap.servers=a\\:1,b\\:2\nsecurity.protocol=SSL",
         "bootstrap.servers=a:1,\\\r\n   b:2\r\nsecurity.protocol=SSL\r\n",
-        "\ufeffbootstrap.servers : a:1,b:2\r! note\rsecurity\\u002eprotocol=\\u0053SL",
+        "bootstrap.servers : a:1,b:2\r! note\rsecurity\\u002eprotocol=\\u0053SL",
         "bootstrap.servers:a:1,b:2\n# C:\\\nsecurity.protocol=SSL",
     ],
 )
@@ -165,8 +166,19 @@ def test_generated_files_are_read_as_java_reads_them(tmp_path):
         assert ours | {"": ""} == javas | {"": ""}, repr(text)
 
 
-def test_a_file_in_javas_encoding_and_with_librdkafkas_name_for_the_brokers_is_read(tmp_path):
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_file_from_any_editor_and_with_librdkafkas_name_for_the_brokers_is_read(tmp_path, encoding):
     file = tmp_path / "client.properties"
-    file.write_text("# für alle\nmetadata.broker.list=a:1\nsasl.password=grün\n", encoding="latin-1")
+    file.write_text("metadata.broker.list=a:1\nsasl.password=grün\n", encoding=encoding)
 
     assert parse(properties_file.read(file)) == {"bootstrap.servers": "a:1", "sasl.password": "grün"}
+
+
+def test_a_file_in_latin1_is_refused_by_its_line_without_its_text(tmp_path):
+    file = tmp_path / "client.properties"
+    file.write_text(f"bootstrap.servers=a:1\nsasl.password={SECRET}ü\n", encoding="latin-1")
+
+    with pytest.raises(CommandError, match=r"line 2 .*UTF-8") as refusal:
+        properties_file.read(file)
+
+    assert SECRET not in str(refusal.value)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from messaging.texts.text import root_cause, text_of
+from messaging.texts.text import root_cause, streamed_text, text_of
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
@@ -13,6 +13,15 @@ def test_utf8_and_utf16_decode_to_the_same_text(encoding):
 def test_latin1_is_refused_with_its_first_invalid_line():
     with pytest.raises(ValueError, match="line 2 is not valid UTF-8: save it as UTF-8"):
         text_of("a\ngrün".encode("latin-1"))
+
+
+def test_invalid_utf16_is_refused_with_its_encoding_and_line():
+    with pytest.raises(ValueError, match="line 2 is not valid UTF-16-BE"):
+        text_of("\ufeffਊ\na\ud800b".encode("utf-16-be", "surrogatepass"))
+
+
+def test_a_short_first_line_of_a_pipe_does_not_wait_for_the_second():
+    assert next(streamed_text([b"a\n", b"b\n"])) == "a\n"
 
 
 def fail():

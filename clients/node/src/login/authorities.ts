@@ -4,6 +4,7 @@ import { readFileSync, statSync } from "node:fs";
 import { rootCertificates } from "node:tls";
 
 import { SettingsError } from "../errors";
+import { lenientTextOf } from "../text";
 
 const LARGEST_FILE = 16 * 2 ** 20;
 
@@ -11,7 +12,7 @@ const LARGEST_FILE = 16 * 2 ** 20;
 export function readPem(file: string): string {
   const { size } = statSync(file);
   if (size > LARGEST_FILE) throw new SettingsError(`${file} has ${size} bytes, and a certificate or key may have 16 MiB: check the path`);
-  return readFileSync(file, "utf8");
+  return lenientTextOf(readFileSync(file)); // the text between certificates may have any encoding
 }
 
 export function authorities(): string[] {

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { parse as parseYaml } from "yaml";
 
 import { SettingsError } from "../errors";
+import { textOf } from "../text";
 
 export const FILE = "streams.yaml";
 const SECTIONS = ["types", "streams", "topics"] as const;
@@ -67,10 +68,8 @@ export function readDocument(folder: string): Document {
   return document;
 }
 
-/** Editors on Windows write byte order marks, and PowerShell UTF-16. */
 export function readText(folder: string, file: string): string {
-  const bytes = readFileSync(join(folder, file));
-  return new TextDecoder(bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8").decode(bytes);
+  return textOf(readFileSync(join(folder, file)));
 }
 
 /** Calls `use`, and names the file in its error. */

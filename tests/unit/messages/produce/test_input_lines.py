@@ -22,6 +22,14 @@ def test_only_a_line_feed_ends_a_line(encoding, end):
     assert read(end.join([*lines, "", ""]).encode(encoding)) == lines
 
 
+@pytest.mark.parametrize(
+    "content", [b"a\n\xfc\n", b"a\n\xc3", b"\xfe\xff\0a\0\n\xd8\x80\0\n", b"\xff\xfea\0\n\0b"]
+)
+def test_invalid_bytes_are_refused_in_each_encoding(content):
+    with pytest.raises(CommandError, match="not valid UTF-"):
+        read(content)
+
+
 def test_raw_lines_are_bytes_as_they_are():
     lines = [b"\xff\xfe\0", b"\xef\xbb\xbf", b"\x0b", b" "]
 
