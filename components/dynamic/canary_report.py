@@ -8,6 +8,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
+from messaging.docker.commands import get_page
 from messaging.docker.docker_engine import DockerEngineError, connected
 from messaging.services.settings_file import PORT
 from messaging.texts.text import counted
@@ -55,8 +56,6 @@ def describe(summary: Mapping[str, Any], seconds: float) -> str:
 
 def _summary(canary: Mapping[str, str], seconds: float) -> Any:
     """Fetch the summary from inside the canary's container, because its port is not published."""
-    request = rf"GET /summary?seconds={seconds:.1f} HTTP/1.0\r\n\r\n"
-    script = f"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf '{request}' >&3 && cat <&3"
+    url = f"http://127.0.0.1:{PORT}/summary?seconds={seconds:.1f}"
     with connected(canary["dockerHost"]) as client:
-        run = client.exec_create(canary["container"], ["timeout", str(_ASK_SECONDS), "bash", "-c", script])
-        return json.loads(client.exec_start(run["Id"]).partition(b"\r\n\r\n")[2])
+        return json.loads(get_page(client, canary["container"], url, seconds=_ASK_SECONDS))

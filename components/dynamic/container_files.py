@@ -3,10 +3,10 @@
 from collections.abc import Collection
 from typing import Any, ClassVar
 
-from messaging.components.dynamic.haproxy import packed
 from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, notify
 from messaging.components.plan import manual
-from messaging.docker.docker_engine import NoAnswerError, connected, write_files
+from messaging.docker.docker_engine import NoAnswerError, connected
+from messaging.docker.files import put_files
 
 MAY_WAIT = "mayWait"
 """An input: if the host is down, the update goes on, and the next one writes the files."""
@@ -37,11 +37,11 @@ class ContainerFilesProvider(EmptyProvider):
         with connected(news["dockerHost"]) as client:
             for path, text in news["files"].items():
                 folder, _, name = path.rpartition("/")
-                write_files(client, news["container"], folder, packed({name: text}))
+                put_files(client, news["container"], folder, {name: text})
             if "manualFolder" in news:
                 parent, _, name = news["manualFolder"].rpartition("/")
                 pages = {f"{name}/{path}": text for path, text in manual.render().items()}
-                write_files(client, news["container"], parent, packed(pages))
+                put_files(client, news["container"], parent, pages)
 
 
 class ContainerFiles(DynamicResource, provider=ContainerFilesProvider):

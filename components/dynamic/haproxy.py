@@ -4,9 +4,6 @@ The running HAProxy validates the new file before it replaces the old one. The c
 existing connections drain.
 """
 
-import io
-import tarfile
-import time
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -14,7 +11,9 @@ from typing import TYPE_CHECKING, Any
 from messaging.components.dynamic import stopped
 from messaging.components.dynamic.advice import docker as docker_command
 from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, Refusal
-from messaging.docker.docker_engine import DockerEngineError, connected, read_file, write_files
+from messaging.docker.commands import get_page, run_in
+from messaging.docker.docker_engine import DockerEngineError, connected
+from messaging.docker.files import put_files, read_file
 from messaging.waiting import until
 
 if TYPE_CHECKING:
@@ -68,26 +67,12 @@ class LoadBalancerConfig(DynamicResource, provider=LoadBalancerConfigProvider):
     """HAProxy's configuration; it is in use when ``versionUrl`` returns ``version`` inside the container."""
 
 
-def packed(files: Mapping[str, str]) -> bytes:
-    """Return files as a tar archive, dated now: Kafka reloads only newer files."""
-    buffer = io.BytesIO()
-    with tarfile.open(fileobj=buffer, mode="w") as archive:
-        for name, text in files.items():
-            entry = tarfile.TarInfo(name)
-            # World-readable is safe: the container has one user, and only root reaches the volume's folder.
-            entry.size = len(text.encode())
-            entry.mode = 0o444
-            entry.mtime = int(time.time())
-            archive.addfile(entry, io.BytesIO(text.encode()))
-    return buffer.getvalue()
-
-
 def _load(client: docker.APIClient, props: Mapping[str, Any]) -> None:
     """Validate the new configuration, and put it in use."""
     name = props["container"]
     folder = props["path"].rpartition("/")[0]
     refusal = "refuses its new configuration and keeps the old one"
-    write_files(client, name, folder, packed({_NEXT: props["config"]}))
+    put_files(client, name, folder, {_NEXT: props["config"]})
     _run(client, name, refusal, "haproxy", "-c", "-f", f"{folder}/{_NEXT}")
     _run(client, name, refusal, "mv", f"{folder}/{_NEXT}", props["path"])
     _activate(client, props)
@@ -107,7 +92,7 @@ def _restart_without_config(client: docker.APIClient, props: Mapping[str, Any]) 
     The file outlives its container, so it may name certificates that the next container does not have.
     """
     folder, _, file = props["path"].rpartition("/")
-    write_files(client, props["container"], folder, packed({file: ""}))
+    put_files(client, props["container"], folder, {file: ""})
     client.restart(props["container"])
 
 
@@ -132,15 +117,7 @@ def _activate(client: docker.APIClient, props: Mapping[str, Any]) -> None:
 
 def _version(client: docker.APIClient, props: Mapping[str, Any]) -> str:
     """The version of the configuration in use; empty if nothing answers."""
-    address, _, page = props["versionUrl"].removeprefix("http://").partition("/")
-    script = (
-        rf"exec 3<>/dev/tcp/{address.replace(':', '/')} && printf 'GET /{page} HTTP/1.0\r\n\r\n' >&3 && "
-        'while read -r line; do :; done <&3; printf %s "$line"'
-    )
-    try:
-        return _run(client, props["container"], "does not answer", "bash", "-c", script).strip()
-    except Refusal:
-        return ""
+    return get_page(client, props["container"], props["versionUrl"], user="0").strip()
 
 
 def reload(client: docker.APIClient, name: str) -> None:
@@ -148,9 +125,7 @@ def reload(client: docker.APIClient, name: str) -> None:
     _run(client, name, "cannot reload its configuration", "bash", "-c", RELOAD)
 
 
-def _run(client: docker.APIClient, name: str, refusal: str, *command: str) -> str:
-    started = client.exec_create(name, list(command), user="0")
-    out = bytes(client.exec_start(started["Id"])).decode(errors="replace")
-    if client.exec_inspect(started["Id"])["ExitCode"] != 0:
-        raise Refusal(f"the load balancer {name} {refusal}:\n{out}")
-    return out
+def _run(client: docker.APIClient, name: str, refusal: str, *command: str) -> None:
+    code, output = run_in(client, name, command, user="0")
+    if code != 0:
+        raise Refusal(f"the load balancer {name} {refusal}:\n{output}")

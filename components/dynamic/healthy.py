@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 
 from messaging.components.dynamic.advice import docker
 from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify_waiting
-from messaging.docker.docker_engine import DockerEngineError, connected, health
+from messaging.docker.commands import health
+from messaging.docker.docker_engine import DockerEngineError, connected
 from messaging.texts.phrases import phrase, stack_key
 from messaging.waiting import until
 

@@ -8,7 +8,6 @@ a node forgets them when it restarts. Only a stack that sets a level has this re
 from contextlib import suppress
 from typing import Any
 
-from messaging.components.dynamic.haproxy import packed
 from messaging.components.dynamic.provider import (
     PREVIEWING,
     DynamicResource,
@@ -19,7 +18,8 @@ from messaging.components.dynamic.provider import (
 from messaging.components.plan.broker_properties import DATA_FOLDER
 from messaging.config.keys import DEFAULT_LOG_LEVEL
 from messaging.docker.data_folders import LOG_LEVEL_FILE
-from messaging.docker.docker_engine import DockerEngineError, connected, read_file, write_files
+from messaging.docker.docker_engine import DockerEngineError, connected
+from messaging.docker.files import put_files, read_file
 
 
 class LogLevelProvider(EmptyProvider):
@@ -71,4 +71,4 @@ def _present_level(props: dict[str, Any]) -> str:
 
 def _write(props: dict[str, Any], level: str) -> None:
     with connected(props["dockerHost"]) as client:
-        write_files(client, props["container"], DATA_FOLDER, packed({LOG_LEVEL_FILE: f"{level}\n"}))
+        put_files(client, props["container"], DATA_FOLDER, {LOG_LEVEL_FILE: f"{level}\n"})

@@ -23,6 +23,7 @@ from messaging.docker.docker_engine import (
     has_image,
     pull_if_missing,
 )
+from messaging.docker.helpers import remove_abandoned
 from messaging.docker.node_files import NodeFiles
 from messaging.docker.stack_engine import is_remote
 
@@ -41,6 +42,7 @@ def observe(
     address = address_of(claim["dockerHost"])
     is_local = address.startswith("unix://")
     with connected(claim["dockerHost"]) as client:
+        remove_abandoned(client)  # they would keep this update from removing a volume
         before = time.time()
         information = client.info()
         after = time.time()

@@ -2,19 +2,22 @@
 
 import ipaddress
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from messaging.components.plan.host_requirements import Port
+from messaging.docker.commands import run_in
 from messaging.docker.docker_engine import connected
+from messaging.docker.helpers import helper_container
 
 if TYPE_CHECKING:
     from docker import APIClient
 
 _MIB = 1024 * 1024
+_PROBE_SECONDS = 120
 _LISTENING = "0A"
 """The kernel's number for a socket that waits for connections."""
 _INSPECT = "stat --file-system --format='%a %S' /etc/hosts; cat /proc/net/tcp /proc/net/tcp6 2>/dev/null"
@@ -59,8 +62,9 @@ def inspect(client: APIClient, image: str) -> ProbeResult:
     """Inspect the host from a container on its network."""
     import docker
 
+    host = {"network_mode": "host", "userns_mode": "host"}
     try:
-        with _running(client, image, network_mode="host", userns_mode="host") as container:
+        with helper_container(client, image, "preflight", host=host, seconds=_PROBE_SECONDS) as container:
             return read(_execute(client, container, _INSPECT))
     except (docker.errors.APIError, ValueError) as error:  # some Docker engines forbid the host's network
         return ProbeResult(problem=str(error))
@@ -75,7 +79,11 @@ def unanswered(hosts: Mapping[str, Reach], image: str) -> dict[str, list[tuple[s
         bindings: dict[int | str, Any] = {
             number: [port for port in reach.free if port.number == number] for number in numbers
         }
-        return client, stack.enter_context(_running(client, image, sorted(numbers), port_bindings=bindings))
+        host = {"network_mode": "default", "port_bindings": bindings}
+        helper = helper_container(
+            client, image, "preflight", host=host, seconds=_PROBE_SECONDS, ports=sorted(numbers)
+        )
+        return client, stack.enter_context(helper)
 
     def ask(container: tuple[APIClient, str], reach: Reach) -> list[tuple[str, int]]:
         targets = [f"{address}/{port}" for address, port in reach.targets]
@@ -87,27 +95,8 @@ def unanswered(hosts: Mapping[str, Reach], image: str) -> dict[str, list[tuple[s
         return dict(zip(hosts, pool.map(ask, containers, hosts.values()), strict=True))
 
 
-@contextmanager
-def _running(client: APIClient, image: str, ports: Sequence[int] = (), **options: Any) -> Iterator[str]:
-    """Run an idle container, which removes itself even if this process is killed."""
-    import docker
-
-    config = client.create_host_config(auto_remove=True, **options)
-    container = client.create_container(
-        image, ["120"], entrypoint=["sleep"], host_config=config, ports=list(ports)
-    )
-    try:
-        client.start(container["Id"])
-        yield container["Id"]
-    finally:
-        with suppress(docker.errors.NotFound):
-            client.remove_container(container["Id"], force=True, v=True)
-
-
 def _execute(client: APIClient, container: str, script: str, *arguments: str) -> str:
-    command = client.exec_create(container, ["bash", "-c", script, "bash", *arguments], stderr=False)
-    output: bytes = client.exec_start(command["Id"])
-    return output.decode(errors="replace")
+    return run_in(client, container, ["bash", "-c", script, "bash", *arguments], stderr=False).output
 
 
 def read(text: str) -> ProbeResult:

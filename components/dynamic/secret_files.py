@@ -9,11 +9,13 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from messaging.components.dynamic.haproxy import packed, reload
+from messaging.components.dynamic.haproxy import reload
 from messaging.components.dynamic.provider import DynamicResource, EmptyProvider, Refusal, notify
 from messaging.components.plan.listeners import CLIENTS_FILE
 from messaging.conventions.naming import GIVEN_EXPIRES
 from messaging.docker.docker_engine import connected, pull_if_missing
+from messaging.docker.files import put_files
+from messaging.docker.helpers import helper_container
 from messaging.kafka import cluster
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login
@@ -27,6 +29,7 @@ RELOAD_SECONDS = 60
 _HANDSHAKES = 6
 """Handshakes in a row that must show the new certificate: each network thread has its own copy."""
 _FOLDER = "/secrets"
+_WRITE_SECONDS = 300
 
 
 class SecretFilesProvider(EmptyProvider):
@@ -69,14 +72,13 @@ class SecretFiles(DynamicResource, provider=SecretFilesProvider):
 
 
 def write(client: docker.APIClient, props: Mapping[str, Any]) -> None:
-    """Write ``files`` to a ``volume``, through a container that is never started."""
+    """Write ``files`` to a ``volume``, through a helper container."""
     pull_if_missing(client, props["image"])
-    config = client.create_host_config(binds=[f"{props['volume']}:{_FOLDER}"])
-    container = client.create_container(props["image"], ["true"], host_config=config)
-    try:
-        client.put_archive(container["Id"], _FOLDER, packed(props["files"]))
-    finally:
-        client.remove_container(container["Id"], v=True)
+    host = {"binds": [f"{props['volume']}:{_FOLDER}"]}
+    with helper_container(
+        client, props["image"], "secret-files", host=host, seconds=_WRITE_SECONDS
+    ) as helper:
+        put_files(client, helper, _FOLDER, props["files"])
 
 
 def _wait_until_served(name: str, listener: Mapping[str, Any], wanted: bytes) -> None:

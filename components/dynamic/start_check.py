@@ -10,7 +10,9 @@ from collections.abc import Collection, Mapping
 
 from messaging.components.dynamic.provider import warn_once
 from messaging.config.broker_settings import refusal
+from messaging.docker.commands import TIMED_OUT, run_in
 from messaging.docker.docker_engine import DockerEngineError, connected, has_image, pull_if_missing
+from messaging.docker.helpers import helper_container
 from messaging.errors import MessagingError
 from messaging.texts.phrases import phrase, stack_key
 
@@ -103,18 +105,17 @@ def _run(engine: str, image: str, environment: Mapping[str, str], *, pull: bool)
             pull_if_missing(client, image)
         elif not has_image(client, image):
             raise DockerEngineError(f"the image {image} is not on the Docker host yet")
-        container = client.create_container(
-            image=image,
-            entrypoint=["bash", "-c", _SCRIPT],
-            command=[],
+        with helper_container(
+            client,
+            image,
+            "start-check",
+            host={"mem_limit": _MEMORY},
+            seconds=2 * ANSWER_SECONDS,
             environment=dict(environment),
             # Kafka resolves its own host name, and only this name resolves without a network.
             hostname="localhost",
-            host_config=client.create_host_config(network_mode="none", mem_limit=_MEMORY),
-        )
-        try:
-            client.start(container)
-            client.wait(container, timeout=ANSWER_SECONDS)
-            return str(client.logs(container).decode(errors="replace"))
-        finally:
-            client.remove_container(container, force=True, v=True)
+        ) as helper:
+            code, output = run_in(client, helper, ["bash", "-c", _SCRIPT], seconds=ANSWER_SECONDS)
+    if code == TIMED_OUT:
+        raise DockerEngineError(f"{image} did not report within {ANSWER_SECONDS} s whether Kafka starts")
+    return output

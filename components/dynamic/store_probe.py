@@ -9,9 +9,11 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
-from messaging.components.dynamic.haproxy import packed
 from messaging.components.plan import service_settings
+from messaging.docker.commands import TIMED_OUT, get_page, run_in
 from messaging.docker.docker_engine import DockerEngineError
+from messaging.docker.files import put_files
+from messaging.docker.helpers import helper_container
 from messaging.services.settings_file import PORT
 
 if TYPE_CHECKING:
@@ -19,9 +21,7 @@ if TYPE_CHECKING:
 
 ANSWER_SECONDS = 180
 _MEMORY = "256m"
-_STATUS = (
-    f"exec 3<>/dev/tcp/127.0.0.1/{PORT} && printf 'GET /status HTTP/1.0\\r\\n\\r\\n' >&3 && timeout 5 cat <&3"
-)
+_STATUS_SECONDS = 5
 
 
 class NoFolderError(DockerEngineError):
@@ -33,8 +33,8 @@ def service_status(client: docker.APIClient, container: str) -> Mapping[str, Any
     import docker
 
     with suppress(docker.errors.APIError, ValueError):
-        response = client.exec_start(client.exec_create(container, ["bash", "-c", _STATUS])["Id"])
-        return dict(json.loads(response.partition(b"\r\n\r\n")[2]))
+        page = get_page(client, container, f"http://127.0.0.1:{PORT}/status", seconds=_STATUS_SECONDS)
+        return dict(json.loads(page))
     return None
 
 
@@ -44,7 +44,7 @@ def keep_seconds(client: docker.APIClient, container: str) -> float | None:
 
     with suppress(docker.errors.APIError, ValueError):
         command = ["grep", "-oP", r'^  "keepSeconds": \K\d+', service_settings.FILE]
-        return float(client.exec_start(client.exec_create(container, command)["Id"]))
+        return float(run_in(client, container, command).output)
     return None
 
 
@@ -100,31 +100,31 @@ def _run(
     """Run a command in a temporary container, and return the last line of its output."""
     import docker
 
-    config = client.create_host_config(
-        network_mode=network,
-        mem_limit=_MEMORY,
-        cap_drop=["ALL"],
+    host = {
+        "network_mode": network,
+        "mem_limit": _MEMORY,
+        "cap_drop": ["ALL"],
         # Unlike a bind, a mount does not create a missing folder.
-        mounts=[docker.types.Mount(folder, folder, type="bind")] if folder else None,
-    )
+        "mounts": [docker.types.Mount(folder, folder, type="bind")] if folder else None,
+    }
     try:
-        container = client.create_container(
+        with helper_container(
+            client,
             image,
-            command,
+            "store-check",
+            host=host,
+            seconds=2 * ANSWER_SECONDS,
             user=user or None,
             environment=service_settings.ENVIRONMENT,
-            host_config=config,
             use_config_proxy=False,  # the service gets no proxy from the operator's Docker settings either
-        )
-        try:
+        ) as helper:
             if files:
-                client.put_archive(container, "/", packed({path[1:]: text for path, text in files.items()}))
-            client.start(container)
-            client.wait(container, timeout=ANSWER_SECONDS)
-            return str(client.logs(container).decode(errors="replace").strip().rpartition("\n")[2])
-        finally:
-            client.remove_container(container, force=True, v=True)
+                put_files(client, helper, "/", {path[1:]: text for path, text in files.items()}, sync=False)
+            code, output = run_in(client, helper, command, seconds=ANSWER_SECONDS)
     except docker.errors.APIError as error:
         if folder and "mount" in str(error.explanation).lower():
             raise NoFolderError(" ".join(str(error.explanation).split())) from None
         raise
+    if code == TIMED_OUT:
+        raise DockerEngineError(f"the check in {image} gave no result within {ANSWER_SECONDS} s")
+    return output.strip().rpartition("\n")[2]

@@ -15,7 +15,9 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from messaging.conventions import naming
+from messaging.docker.commands import run_in
 from messaging.docker.docker_engine import DockerEngineError, has_image, pull_if_missing
+from messaging.docker.helpers import helper_container, remove_abandoned
 
 if TYPE_CHECKING:
     from docker import APIClient
@@ -121,30 +123,20 @@ class NodeFolder:
             docker.types.Mount("/disk", parent, type="bind", read_only=not change),
             docker.types.Mount("/system-file", "/etc/hosts", type="bind", read_only=True),
         ]
+        image = _available(client, self.image)
+        command = ["bash", "-c", _CONTENT + change + _REPORT, "bash", name, self.cluster_id]
         try:
-            container = client.create_container(
-                _available(client, self.image),
-                entrypoint=["bash", "-c", _CONTENT + change + _REPORT, "bash"],
-                command=[name, self.cluster_id],
-                user="0",
-                host_config=client.create_host_config(
-                    mounts=mounts, network_mode="none", log_config=docker.types.LogConfig(type="json-file")
-                ),
-            )
+            with helper_container(client, image, "data-folder", host={"mounts": mounts}, user="0") as helper:
+                code, output = run_in(client, helper, command)
         except docker.errors.APIError as error:
             if f"does not exist: {parent}" in str(error.explanation):
                 return FolderFacts(Content.NO_PARENT)
             raise
-        try:
-            client.start(container)
-            code = client.wait(container)["StatusCode"]
-            output = client.logs(container, stderr=bool(code)).decode(errors="replace").strip()
-        finally:
-            client.remove_container(container, force=True, v=True)
         if code:
-            reason = output.rpartition(": ")[2]
+            reason = output.strip().rpartition(": ")[2]
             raise DockerEngineError(f"cannot {verb} {self.path} on the Docker host: {reason}. Check its disk")
-        content, blocks, block_size, kind, device, *system_devices = output.split()
+        report = next(line for line in output.splitlines() if line.startswith(tuple(Content)))
+        content, blocks, block_size, kind, device, *system_devices = report.split()
         return FolderFacts(
             Content(content),
             free_mib=int(blocks) * int(block_size) // _MIB,
@@ -206,6 +198,7 @@ def remove_volume(client: APIClient, volume: Mapping[str, Any]) -> None:
             f"{folder.not_removed(content)}. So the volume {name} stays. To remove it without any data, run "
             f"`docker volume rm {name}` on its host"
         )
+    remove_abandoned(client, volume=name)
     # First, because Docker refuses this while a container uses the data.
     client.remove_volume(name)
     if folder:

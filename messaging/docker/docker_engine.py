@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import io
 import os
-import tarfile
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, Any
 
 from messaging.docker import context, tunnel
@@ -20,7 +18,6 @@ if TYPE_CHECKING:
 ANSWER_SECONDS = 90
 """Longer than a broker's stop timeout: the engine answers a stop only when the container has stopped."""
 _CHUNK = 1024 * 1024
-_CHECK_SECONDS = 5
 WITHOUT_REGISTRY = (
     "load it there with `docker load`, or, for a stack without data, build all images with "
     "`MESSAGING_IMAGE_SOURCE=local messaging ready`"
@@ -126,27 +123,6 @@ def first_error(progress: Iterable[Mapping[str, Any]]) -> str:
     return ""
 
 
-def health(client: docker.APIClient, container: str) -> str:
-    """A container's health status, such as ``healthy``; empty if it has no health check.
-
-    Docker runs a check only every few seconds. So while a container is starting, this runs the check, too.
-    """
-    import docker
-
-    details = client.inspect_container(container)
-    status = str(details["State"].get("Health", {}).get("Status", ""))
-    if status != "starting":
-        return status
-    form, *words = details["Config"]["Healthcheck"]["Test"]
-    check = ["/bin/sh", "-c", *words] if form == "CMD-SHELL" else words
-    with suppress(docker.errors.APIError):  # the container has ended, or is paused
-        run = client.exec_create(container, ["timeout", str(_CHECK_SECONDS), *check])
-        client.exec_start(run["Id"])
-        if client.exec_inspect(run["Id"])["ExitCode"] == 0:
-            return "healthy"
-    return status
-
-
 def copy_images(
     source: docker.APIClient,
     target: docker.APIClient,
@@ -177,23 +153,3 @@ def _counted(chunks: Iterable[bytes], progress: Callable[[int], None]) -> Iterat
         yield chunk
         sent += len(chunk)
         progress(sent)
-
-
-def read_file(client: docker.APIClient, container: str, path: str) -> str:
-    """The text of a file in a container, whether or not that runs."""
-    chunks, _ = client.get_archive(container, path)
-    with tarfile.open(fileobj=io.BytesIO(b"".join(chunks))) as archive:
-        file = archive.extractfile(archive.getmembers()[0])
-        return file.read().decode(errors="replace") if file else ""
-
-
-def write_files(client: docker.APIClient, container: str, folder: str, archive: bytes) -> None:
-    """Unpack a tar archive into a container's folder, so that a power failure does not leave the files empty.
-
-    Docker syncs the disk only for a container that does not run, when it unmounts that container again.
-    """
-    import docker
-
-    client.put_archive(container, folder, archive)
-    with suppress(docker.errors.APIError):  # the container does not run, or is paused
-        client.exec_start(client.exec_create(container, ["sync", "-f", folder], user="0")["Id"])

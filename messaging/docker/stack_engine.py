@@ -14,6 +14,7 @@ from typing import Any, Self
 
 from messaging.conventions.naming import Owner
 from messaging.docker.docker_engine import DockerEngineError, address_of, connected
+from messaging.docker.helpers import remove_abandoned
 from messaging.texts.phrases import phrase, stack_key
 
 LOST = "MESSAGING_LOST_ENGINE"
@@ -75,7 +76,11 @@ class StackEngine:
         return EngineMatch.OWN if has_objects or not self.id else EngineMatch.EMPTY
 
     def look(self) -> EngineMatch | DockerEngineError:
-        """Judge the engine that now answers at the address."""
+        """Judge the engine that now answers at the address.
+
+        This precedes each update and deletion, so on the stack's own engine it also removes the abandoned
+        helper containers, which could block those.
+        """
         labels: dict[str, Any] = {"label": [f"{key}={value}" for key, value in self.owner.labels().items()]}
         try:
             with connected(self.address) as client:
@@ -86,11 +91,14 @@ class StackEngine:
                     or client.containers(all=True, filters=labels)
                     or client.volumes(labels)["Volumes"]
                 )
+                is_clone = self.machine not in {"", _machine(information)}
+                engine_id = "" if is_clone else str(information.get("ID", ""))
+                match = self.judge(engine_id, networks, has_objects=has_objects)
+                if match is EngineMatch.OWN:
+                    remove_abandoned(client)
         except DockerEngineError as error:
             return error
-        is_clone = self.machine not in {"", _machine(information)}
-        engine_id = "" if is_clone else str(information.get("ID", ""))
-        return self.judge(engine_id, networks, has_objects=has_objects)
+        return match
 
     def refusal(self, finding: EngineMatch) -> str:
         """Say that the stack is on another engine, and what to do."""

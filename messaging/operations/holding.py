@@ -4,13 +4,10 @@ A held service keeps running, so the bridge keeps its subscription. The hold is 
 this command, `messaging start` and `pulumi up`.
 """
 
-import io
 import json
 import logging
-import tarfile
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
-from pathlib import PurePosixPath
 
 import docker
 import docker.errors
@@ -18,7 +15,7 @@ import docker.errors
 from messaging.cluster.findings import command
 from messaging.conventions import holds
 from messaging.conventions.service_table import stream_writers
-from messaging.docker.docker_engine import read_file, write_files
+from messaging.docker.files import put_files, read_file, read_files
 from messaging.errors import CommandError
 from messaging.operations.health import service_pages
 from messaging.stack import Stack, engines, platforms
@@ -54,11 +51,10 @@ class WritingService:
         if not self._folder:
             return set()
         try:
-            chunks, _ = self._client.get_archive(self._id, f"{self._folder}/{holds.FOLDER}")
+            reasons = read_files(self._client, self._id, f"{self._folder}/{holds.FOLDER}")
         except docker.errors.NotFound:
             return set()
-        with tarfile.open(fileobj=io.BytesIO(b"".join(chunks))) as archive:
-            return {PurePosixPath(file.name).name for file in archive if file.isfile() and file.size}
+        return {topic for topic, reason in reasons.items() if reason}
 
     def hold(self, topics: set[str], reason: str) -> None:
         """Hold these topics, and wait until no write to them is under way."""
@@ -83,7 +79,9 @@ class WritingService:
 
     def _write(self, reasons: Mapping[str, str]) -> None:
         if reasons:
-            write_files(self._client, self._id, self._folder, _archive(reasons))
+            files = {f"{holds.FOLDER}/{topic}": reason for topic, reason in reasons.items()}
+            # With their folder, so that the service may list it.
+            put_files(self._client, self._id, self._folder, files, subfolders=[holds.FOLDER])
 
     def _is_running(self) -> bool:
         return bool(self._client.inspect_container(self._id)["State"]["Running"])
@@ -93,21 +91,6 @@ class WritingService:
             status = json.loads(service_pages.fetch(self._client, self._id, "/status"))
             return set(status.get(holds.STATUS, ()))
         return set()
-
-
-def _archive(reasons: Mapping[str, str]) -> bytes:
-    """Return the holds as a tar archive. It has their folder, too, so that the service may list it."""
-    buffer = io.BytesIO()
-    with tarfile.open(fileobj=buffer, mode="w") as archive:
-        folder = tarfile.TarInfo(holds.FOLDER)
-        folder.type = tarfile.DIRTYPE
-        folder.mode = 0o755
-        archive.addfile(folder)
-        for topic, reason in reasons.items():
-            file = tarfile.TarInfo(f"{holds.FOLDER}/{topic}")
-            file.size = len(reason.encode())
-            archive.addfile(file, io.BytesIO(reason.encode()))
-    return buffer.getvalue()
 
 
 class Writers:

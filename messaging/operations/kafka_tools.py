@@ -7,6 +7,7 @@ import codecs
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
+from messaging.docker.commands import StreamedCommand
 from messaging.errors import CommandError
 from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 from messaging.stack.containers import StackContainers
@@ -131,14 +132,14 @@ def run(
         option = "--admin.config" if tool == "kafka-leader-election" else "--command-config"
         command = ("bash", "-c", _WITH_LOGIN, _LOGIN, tool, option, *arguments)
     client = containers.engine(call.broker).client
-    started = client.exec_create(call.broker, list(command), environment=_JVM)["Id"]
+    started = StreamedCommand(client, call.broker, command, environment=_JVM)
     writers = [(write, codecs.getincrementaldecoder("utf-8")("replace")) for write in (out, err)]
-    for chunks in client.exec_start(started, stream=True, demux=True):
+    for chunks in started.run():
         for chunk, (write, decoder) in zip(chunks, writers, strict=True):
-            write(decoder.decode(chunk or b""))
-    code = client.exec_inspect(started)["ExitCode"]
+            write(decoder.decode(chunk))
+    code = started.exit_code()
     if code is None:
         raise CommandError(
             f"the connection to Docker ended, but {call.command[0]} still runs in {call.broker}"
         )
-    return int(code)
+    return code

@@ -2,14 +2,12 @@
 
 import logging
 from collections.abc import Callable, Collection, Iterator
-from contextlib import contextmanager, suppress
-from http import HTTPStatus
-
-import docker.errors
+from contextlib import AbstractContextManager, contextmanager
 
 from messaging.cluster import maintenance
 from messaging.cluster.roll import Verdict
 from messaging.conventions import tokens
+from messaging.docker.helpers import expiring_lock
 from messaging.errors import CommandError
 from messaging.operations.maintenance import HOPELESS_SECONDS, PATIENCE_SECONDS, NodeWatcher
 from messaging.stack import Stack
@@ -127,31 +125,9 @@ def _ready_timeout(stack: Stack) -> float:
     return next((float(gate["timeoutSeconds"]) for gate in gates), PATIENCE_SECONDS)
 
 
-@contextmanager
-def turn(containers: StackContainers) -> Iterator[bool]:
-    """Yields whether this is the only command that may stop a node now.
-
-    The lock is the name of a container that only sleeps. Operators on all machines see it, and it expires.
-    """
+def turn(containers: StackContainers) -> AbstractContextManager[bool]:
+    """Yields whether this is the only command that may stop a node now. Operators on all machines see it."""
     node = min(containers.kafka_nodes())
     client = containers.engine(node).client
-    name = f"{node}-restart-lock"
-    lock = None
-    try:
-        lock = client.create_container(
-            client.inspect_container(node)["Image"],
-            name=name,
-            entrypoint=["sleep", str(_TURN_SECONDS)],
-            host_config=client.create_host_config(network_mode="none", auto_remove=True),
-        )
-    except docker.errors.APIError as error:
-        if error.status_code != HTTPStatus.CONFLICT:
-            raise
-    try:
-        with suppress(docker.errors.APIError):
-            client.start(name)  # also another command's lock: that may have been killed before starting it
-        yield lock is not None
-    finally:
-        if lock:
-            with suppress(docker.errors.APIError):
-                client.remove_container(lock, force=True, v=True)
+    image = client.inspect_container(node)["Image"]
+    return expiring_lock(client, image, f"{node}-restart-lock", seconds=_TURN_SECONDS)

@@ -234,7 +234,8 @@ def _of_any_host(login: Login) -> Credentials:
 
 def _read(login: Login) -> Credentials:
     # Imported here: the client package and the console's image do not have this module.
-    from messaging.docker.docker_engine import DockerEngineError, connected, read_file
+    from messaging.docker.docker_engine import DockerEngineError, connected
+    from messaging.docker.files import read_file
 
     try:
         with connected(login.docker_host) as client:

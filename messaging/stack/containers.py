@@ -19,7 +19,8 @@ from messaging.cluster.roll import MISSING, NodeContainer, NodeFacts
 from messaging.conventions import naming
 from messaging.conventions.service_table import SERVICES, Stage
 from messaging.docker import data_folders
-from messaging.docker.docker_engine import DockerEngineError, health
+from messaging.docker.commands import health, run_in
+from messaging.docker.docker_engine import DockerEngineError
 from messaging.docker.node_files import NodeFiles
 from messaging.errors import CommandError
 from messaging.kafka.model import View
@@ -160,9 +161,7 @@ class StackContainers:
 
     def run(self, container: str, command: Sequence[str], variables: Any = None) -> str:
         """Runs a command in a container, and returns its output."""
-        client = self.engine(container).client
-        started = client.exec_create(container, command, environment=variables)
-        return str(client.exec_start(started["Id"]).decode(errors="replace"))
+        return run_in(self.engine(container).client, container, command, environment=variables).output
 
     def kafka_nodes(self, host: str = "") -> list[str]:
         """Returns the names of the brokers and controllers, of all hosts or of one."""

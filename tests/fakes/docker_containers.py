@@ -5,6 +5,7 @@ from dataclasses import replace
 from docker.errors import APIError
 
 from messaging.conventions.naming import Owner
+from messaging.docker import helpers
 
 OWNER = Owner(project="messaging", stack="dev", instance="")
 STOPPED = "exited"
@@ -41,7 +42,9 @@ class FakeDocker:
         """Removes a container without recording a call."""
         del self.roles[name], self.states[name]
 
-    def containers(self, **_):
+    def containers(self, filters=None, **_):
+        if (filters or {}).get("label") == helpers.LABEL:
+            return []
         return [{"Names": [f"/{name}"], "Labels": labels, "Id": name} for name, labels in self.roles.items()]
 
     def networks(self, **_):
@@ -64,9 +67,9 @@ class FakeDocker:
         }
         roles = "broker" if name in self.plain_brokers else "broker,controller"
         config = {"StopTimeout": 45, "Env": [f"KAFKA_PROCESS_ROLES={roles}"]}
-        return {"State": state, "Config": config, "HostConfig": {}}
+        return {"State": state, "Config": config, "HostConfig": {}, "Image": "image"}
 
-    def exec_create(self, name, command):
+    def exec_create(self, name, command, **_):
         raise APIError("this engine runs no commands")
 
     def create_host_config(self, **_):

@@ -24,6 +24,26 @@ def test_no_provider_module_has_the_name_of_a_package_that_it_imports():
         assert path.stem not in set(imported(path))
 
 
+DOCKER_CALLS = re.compile(
+    r"\.(exec_(create|start|run)|create_container\w*|attach_socket|(put|get)_archive)\b|\.containers\.(run|create)\("
+)
+
+
+def test_only_the_docker_layer_runs_commands_creates_containers_and_copies_files():
+    """Use `run_in`, `get_page`, `helper_container` and `put_files`. The plugin implements a resource."""
+    sources = (PROJECT / "messaging").glob("**/*.py", recurse_symlinks=True)
+    callers = {
+        path.relative_to(PROJECT).as_posix() for path in sources if DOCKER_CALLS.search(path.read_text())
+    }
+
+    assert callers == {
+        "messaging/docker/commands.py",
+        "messaging/docker/files.py",
+        "messaging/docker/helpers.py",
+        "messaging/plugins/docker/container.py",
+    }
+
+
 def run(program, folder):
     return subprocess.run(
         [sys.executable, "-c", program], cwd=folder, capture_output=True, text=True, check=False

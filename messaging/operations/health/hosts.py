@@ -13,6 +13,7 @@ import docker
 from messaging.cluster import observe
 from messaging.cluster.roll import NodeContainer, Probe
 from messaging.conventions import naming
+from messaging.docker.commands import TIMED_OUT, run_in
 from messaging.docker.node_files import DATA_FOLDER
 from messaging.stack import engines
 from messaging.stack.containers import KAFKA_ROLES
@@ -21,7 +22,6 @@ _LEAST_PROBE_SECONDS = 3
 _PROBE_SHARE = 0.25
 """A process hangs if it does not answer within this share of the diagnosis's timeout."""
 _PROBED = (*KAFKA_ROLES, naming.SCHEMA_REGISTRY, naming.LOAD_BALANCER)
-TIMED_OUT = 124
 _FULL_BYTES = 1024 * 1024
 _ROOM_BYTES = 100 * 1024 * 1024
 """The free space that a node needs: at its start it deletes some files, and needs that space again."""
@@ -118,7 +118,7 @@ def _probed(client: docker.APIClient, inspected: InspectedContainer, seconds: in
     if inspected.role in KAFKA_ROLES:
         command = ["sh", "-c", _AROUND_CHECK, "-", *command]
     before = time.time()
-    code, text = run(client, inspected.name, command)
+    code, text = run_in(client, inspected.name, command)
     after = time.time()
     times = [float(shown) for shown in re.findall(r"(?m)^clock (\d+\.\d+)$", text)]
     waits = re.search(r"(?m)^waits (.*)", text)
@@ -146,10 +146,3 @@ def _is_out_of_disk(client: docker.APIClient, inspected: InspectedContainer) -> 
     has_crashed = container.state == "running" and container.restarts and container.probe is not Probe.ANSWERS
     since = max(1, int(inspected.ended_at - _LOG_TAIL_SECONDS))
     return bool(has_crashed or not container.runs) and _NO_SPACE in client.logs(inspected.name, since=since)
-
-
-def run(client: docker.APIClient, container: str, command: Sequence[str]) -> tuple[int, str]:
-    """Runs a command in a container; returns its exit code and its output."""
-    started = client.exec_create(container, command)["Id"]
-    text = client.exec_start(started).decode(errors="replace")
-    return client.exec_inspect(started)["ExitCode"], text

@@ -11,12 +11,12 @@ import docker
 
 from messaging.cluster import node_metrics
 from messaging.cluster.routes import Route
-from messaging.operations.health import hosts
+from messaging.docker.commands import TIMED_OUT, get_page, run_in
 from messaging.security.credentials import FOLDER
 from messaging.stack import engines
 from messaging.waiting import until
 
-_METRICS_PORT = 9404
+_METRICS_URL = "http://127.0.0.1:9404/metrics"
 _LOGIN_FILE = f"{FOLDER}/services-header"
 _API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 # A refused connection is tried again: a broker that has just started may be about to listen.
@@ -27,12 +27,6 @@ for target in "${@:2}"; do
 done
 wait
 """
-_READ_METRICS = rf"""
-login=$(cat {_LOGIN_FILE} 2>/dev/null)
-exec 3<>/dev/tcp/127.0.0.1/{_METRICS_PORT} &&
-printf 'GET /metrics HTTP/1.0\r\nAuthorization: %s\r\n\r\n' "$login" >&3 &&
-while read -r line; do [[ $line != kafka_server_raft_* ]] || echo "$line"; done < <(cat <&3)
-"""
 
 
 def try_from_broker(name: str, address: str, routes: Sequence[Route], seconds: int) -> dict[Route, bool]:
@@ -40,8 +34,8 @@ def try_from_broker(name: str, address: str, routes: Sequence[Route], seconds: i
     targets = {route: f"{route.host}/{route.port}" for route in routes}
     text = ""
     with engines.client_of(address) as client, suppress(docker.errors.APIError):  # it has just ended
-        _, text = hosts.run(client, name, ["bash", "-c", _CONNECT, "-", str(seconds), *targets.values()])
-    is_open = {"0": True, str(hosts.TIMED_OUT): False}
+        _, text = run_in(client, name, ["bash", "-c", _CONNECT, "-", str(seconds), *targets.values()])
+    is_open = {"0": True, str(TIMED_OUT): False}
     codes = dict(line.partition(" ")[::2] for line in text.splitlines())
     return {route: is_open[codes[at]] for route, at in targets.items() if codes.get(at) in is_open}
 
@@ -73,5 +67,12 @@ def _client_hello(host: str) -> bytes:
 def allegiance(name: str, address: str, seconds: int) -> node_metrics.Allegiance | None:
     """Asks a node which controller it follows; None if it has no metrics."""
     with engines.client_of(address) as client:
-        _, page = hosts.run(client, name, ["timeout", str(seconds), "bash", "-c", _READ_METRICS])
+        page = get_page(
+            client,
+            name,
+            _METRICS_URL,
+            seconds=seconds,
+            login_file=_LOGIN_FILE,
+            only_lines="kafka_server_raft_",
+        )
     return node_metrics.allegiance(page)

@@ -3,11 +3,10 @@
 from typing import Any
 
 from messaging.admin.backup_status import PORT
-from messaging.operations.health import hosts
+from messaging.docker.commands import get_page
 from messaging.stack import Stack, engines
 from messaging.stack.state import DockerObject
 
-_GET = r"exec 3<>/dev/tcp/127.0.0.1/{port} && printf 'GET {path} HTTP/1.0\r\n\r\n' >&3 && cat <&3"
 _MOST_SECONDS = 20
 
 
@@ -20,6 +19,4 @@ def page(stack: Stack, container: DockerObject, path: str) -> str:
 
 def fetch(client: Any, container: str, path: str) -> str:
     """Returns the body of a page, read through a client of the container's Docker engine."""
-    command = ["timeout", str(_MOST_SECONDS), "bash", "-c", _GET.format(port=PORT, path=path)]
-    _, text = hosts.run(client, container, command)
-    return text.partition("\r\n\r\n")[2]
+    return get_page(client, container, f"http://127.0.0.1:{PORT}{path}", seconds=_MOST_SECONDS)

@@ -11,9 +11,9 @@ from collections.abc import Iterator, Sequence
 import docker
 
 from messaging.cluster import routes
+from messaging.docker.commands import run_in
 from messaging.docker.node_files import DATA_FOLDER
 from messaging.errors import CommandError
-from messaging.operations.health import hosts
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.self_test.results import BrokerResult, Latency, RoundTrip
 
@@ -41,6 +41,7 @@ dd if=/dev/urandom of=/dev/fd/4 bs=1M count={STEP_MIB} iflag=fullblock conv=fsyn
 for ((done = 0; done < {MOST_MIB // STEP_MIB} && SECONDS < 4; done++)); do append; done
 """
 # The name is looked up once, so that only the handshake of TCP is timed.
+_CONNECT_SECONDS = 6
 _CONNECT = f"""
 export LC_ALL=C TIMEFORMAT='connected in %3R s'
 read -r address _ < <(getent ahostsv4 "$0")
@@ -68,7 +69,7 @@ def measure_broker(client: docker.APIClient, broker: InspectedContainer) -> Brok
 
 def _write_times(client: docker.APIClient, broker: str, script: str) -> list[float]:
     """Returns the seconds of each write with its sync, as `dd` reports them."""
-    code, text = hosts.run(client, broker, ["bash", "-c", script])
+    code, text = run_in(client, broker, ["bash", "-c", script])
     times = [float(seconds) for seconds in _COPIED.findall(text)]
     if code or not times:
         errors = [line for line in text.splitlines() if line.startswith(("dd:", "bash:", "head:"))]
@@ -80,7 +81,7 @@ def _clock(client: docker.APIClient, broker: str) -> tuple[float, float]:
     bounds = []
     for _ in range(_CLOCK_READINGS):
         before = time.time()
-        _, text = hosts.run(client, broker, ["date", "+%s.%N"])
+        _, text = run_in(client, broker, ["date", "+%s.%N"])
         try:
             bounds.append((float(text) - time.time(), float(text) - before))
         except ValueError:
@@ -94,8 +95,8 @@ def round_trips(
     """Measures the way from one broker to each other one, as its followers' requests go."""
     for route in routes.routes_between({broker.name: broker.container.settings for broker in brokers}):
         if route.is_for_followers and route.source == source:
-            command = ["timeout", "6", "bash", "-c", _CONNECT, route.host, str(route.port)]
-            code, text = hosts.run(client, source, command)
+            command = ["bash", "-c", _CONNECT, route.host, str(route.port)]
+            code, text = run_in(client, source, command, seconds=_CONNECT_SECONDS)
             rounds = [] if code else [float(total) for total in re.findall(r"connected in ([\d.]+) s", text)]
             milliseconds = round(statistics.median(rounds) * 1000 / _CONNECTIONS, 1) if rounds else None
             yield RoundTrip(source=source, target=route.target, milliseconds=milliseconds)

@@ -3,6 +3,7 @@
 from abc import abstractmethod
 from typing import Any
 
+from messaging.docker.helpers import remove_abandoned
 from messaging.plugins.docker.connection import DockerResource, find_leftover, from_docker, to_docker
 from messaging.plugins.provider.resource import Call
 from messaging.plugins.provider.values import Values
@@ -69,6 +70,12 @@ class Volume(_Named):
         return self.system.api.create_volume(
             name, driver_opts=inputs.get("driverOpts"), labels=to_docker(inputs)
         )
+
+    def delete(self, identifier: str, outputs: Values, call: Call) -> None:
+        """Removes it, also if a killed run has left a helper container on it."""
+        with self.system.translate_errors(f"cannot remove volume {identifier}"):
+            remove_abandoned(self.system.api, volume=identifier)
+        super().delete(identifier, outputs, call)
 
     def describe(self, details: dict[str, Any], known: Values) -> Values:
         """Describes it as the official provider does."""

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from messaging.components.dynamic.haproxy import packed
 from messaging.components.plan.monitoring_files import KAFKA_TARGETS
-from messaging.docker.docker_engine import connected, read_file, write_files
+from messaging.docker.docker_engine import connected
+from messaging.docker.files import put_files, read_file
 from tests.support import cluster, disks, harness, machines, site_images
 from tests.support.cluster import BROKERS, assert_nothing_lost, bootstrap, wait_until_healthy
 from tests.support.traffic import Traffic
@@ -64,7 +64,7 @@ def test_a_power_failure_keeps_a_file_that_was_just_written_into_a_container(
         if state == "running":
             container.start()
         with connected() as client:
-            write_files(client, container.id, folder, packed({"settings": "new"}))
+            put_files(client, container.id, folder, {"settings": "new"})
 
         lose_power_and_boot(engine, disk)
 

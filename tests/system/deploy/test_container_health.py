@@ -6,7 +6,7 @@ import pytest
 
 from messaging.cluster.roll import NodeContainer, Probe
 from messaging.conventions.naming import SCHEMA_REGISTRY
-from messaging.docker.docker_engine import health
+from messaging.docker.commands import health
 from messaging.operations.health import hosts
 from tests.support import harness
 

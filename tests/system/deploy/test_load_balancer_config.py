@@ -2,9 +2,10 @@
 
 import pytest
 
-from messaging.components.dynamic.haproxy import LoadBalancerConfigProvider, packed
+from messaging.components.dynamic.haproxy import LoadBalancerConfigProvider
 from messaging.components.dynamic.provider import Refusal
 from messaging.components.plan.haproxy_config import FILE, FOLDER, START_COMMAND
+from messaging.docker.files import put_files
 from tests.support import harness, site_images
 
 VALID = """\
@@ -44,7 +45,7 @@ def restarts(balancer):
 
 @pytest.mark.parametrize("failed_starts", [0, 1, 5])
 def test_a_configuration_that_haproxy_cannot_start_with_is_replaced(balancer, failed_starts):
-    balancer.put_archive(FOLDER, packed({"haproxy.cfg": WITHOUT_ITS_CERTIFICATE}))
+    put_files(balancer.client.api, balancer.id, FOLDER, {"haproxy.cfg": WITHOUT_ITS_CERTIFICATE})
     harness.wait_for(lambda: restarts(balancer) >= failed_starts, "failed starts")
 
     load(balancer, VALID)

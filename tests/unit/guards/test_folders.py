@@ -22,15 +22,17 @@ def client(monkeypatch):
     """An engine without volumes. It runs a container's script here, on the sources of its mounts."""
     client = Mock(create_host_config=dict)
     client.volumes.return_value = {"Volumes": []}
+    client.containers.return_value = []
+    client.create_container.return_value = {"Id": "helper"}
 
-    def create_container(_image, entrypoint, command, host_config, **_):
-        for mount in host_config["mounts"]:
-            entrypoint = [word.replace(mount["Target"], mount["Source"]) for word in entrypoint]
-        return subprocess.run([*entrypoint, *command], capture_output=True, check=False)
+    def exec_create(_container, command, **_):
+        for mount in client.create_container.call_args.kwargs["host_config"]["mounts"]:
+            command = [word.replace(mount["Target"], mount["Source"]) for word in command]
+        return {"Id": subprocess.run(command, capture_output=True, check=False)}
 
-    client.create_container = create_container
-    client.wait = lambda ran: {"StatusCode": ran.returncode}
-    client.logs = lambda ran, **_: ran.stdout + ran.stderr
+    client.exec_create = exec_create
+    client.exec_inspect = lambda ran: {"ExitCode": ran.returncode}
+    client.exec_start = lambda ran: ran.stdout + ran.stderr
     monkeypatch.setattr(data_folder, "connected", lambda _: nullcontext(client))
     return client
 
@@ -100,7 +102,7 @@ def test_foreign_folder_is_neither_used_nor_removed(client, folder, is_link):
 @pytest.mark.parametrize(
     ("failure", "reason"),
     [
-        ({"wait": lambda _: {"StatusCode": 1}}, "Check its disk"),
+        ({"exec_inspect": lambda _: {"ExitCode": 1}}, "Check its disk"),
         ({"create_container": Mock(side_effect=APIError("no space"))}, "no space"),
         ({"inspect_image.side_effect": ImageNotFound("kafka"), "images.return_value": []}, "any version"),
     ],

@@ -2,11 +2,13 @@
 
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
+from unittest.mock import Mock
 
 import docker.errors
 import pytest
 
 from messaging.components.dynamic import start_check
+from messaging.docker.commands import TIMED_OUT
 from messaging.docker.docker_engine import DockerEngineError
 
 if TYPE_CHECKING:
@@ -21,19 +23,20 @@ THROWN = (
 class Engine:
     """A fake Docker engine whose containers print the given answers."""
 
-    def __init__(self, *answers: str, has_image: bool = True) -> None:
+    def __init__(self, *answers: str, has_image: bool = True, code: int = 0) -> None:
         self.answers = list(answers)
         self.has_image = has_image
         self.made: list[dict[str, Any]] = []
         self.removed = 0
+        self.code = code
 
     def create_host_config(self, **options: Any) -> dict[str, Any]:
         return options
 
-    def create_container(self, **options: Any) -> str:
+    def create_container(self, _image: str, **options: Any) -> dict[str, str]:
         assert self.has_image
         self.made.append(options)
-        return "c1"
+        return {"Id": "c1"}
 
     def inspect_image(self, _image: str) -> None:
         if not self.has_image:
@@ -45,9 +48,19 @@ class Engine:
 
     def start(self, _container: str) -> None: ...
 
-    def wait(self, _container: str, timeout: int) -> None: ...
+    def containers(self, **_: Any) -> list[Any]:
+        return []
 
-    def logs(self, _container: str) -> bytes:
+    def attach_socket(self, *_: Any) -> Mock:
+        return Mock()
+
+    def exec_create(self, *_: Any, **__: Any) -> dict[str, str]:
+        return {"Id": "e1"}
+
+    def exec_inspect(self, _command: str) -> dict[str, int]:
+        return {"ExitCode": self.code}
+
+    def exec_start(self, _command: str) -> bytes:
         return self.answers.pop(0).encode()
 
     def remove_container(self, _container: str, **_: Any) -> None:
@@ -94,6 +107,11 @@ def test_misspelled_setting_is_reported_with_the_correct_name(monkeypatch: pytes
 def test_check_is_inconclusive_if_the_image_lacks_kafkas_tools(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(start_check.InconclusiveError, match="kafka-storage: command not found"):
         ask(monkeypatch, Engine("bash: kafka-storage: command not found"))
+
+
+def test_check_that_reaches_its_time_limit_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(DockerEngineError, match="i:1"):
+        ask(monkeypatch, Engine("", code=TIMED_OUT))
 
 
 def test_missing_image_is_an_error_unless_pull_is_set(monkeypatch: pytest.MonkeyPatch) -> None:

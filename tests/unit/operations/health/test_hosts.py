@@ -22,7 +22,7 @@ class Engine:
     def __init__(self, free):
         self._free = free
 
-    def exec_create(self, *_):
+    def exec_create(self, *_, **__):
         if self._free is ENDS:
             raise docker.errors.APIError("the container is restarting")
         return {"Id": "1"}
