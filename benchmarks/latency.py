@@ -22,7 +22,7 @@ from benchmarks.earlier import build_earlier_clients
 from benchmarks.figures import Figures
 from benchmarks.latency_turn import Case, Writer, measure
 from benchmarks.roll_comparison import even_out, restart_by_hand
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from tests.support import cluster as production
 from tests.support import harness
 from tests.support.course import build_node_client
@@ -80,7 +80,7 @@ class Bench:
     def pools(self) -> dict[str, int]:
         """Returns the sizes of the brokers' thread pools."""
         address = production.broker(self._workspace, 1)
-        settings = cluster.configuration(address, cluster.BROKER, ["1"], keys=THREAD_POOLS)["1"]
+        settings = cluster.configuration(address, configs.BROKER, ["1"], keys=THREAD_POOLS)["1"]
         return {name: int(settings[name]) for name in THREAD_POOLS}
 
     def resize_pools(self, wanted: Mapping[str, int]) -> None:
@@ -89,7 +89,7 @@ class Bench:
             step = {name: min(max(wanted[name], -(-size // 2)), size * 2) for name, size in sizes.items()}
             for number in (1, 2, 3):
                 changes = {str(number): {name: str(size) for name, size in step.items()}}
-                cluster.configure(production.broker(self._workspace, number), cluster.BROKER, changes)
+                cluster.configure(production.broker(self._workspace, number), configs.BROKER, changes)
             harness.wait_for(partial(self._has_pools, step), "the thread pools")
 
     def _has_pools(self, sizes: Mapping[str, int]) -> bool:

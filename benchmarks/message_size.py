@@ -11,7 +11,7 @@ from rich.console import Console
 
 from benchmarks.figures import Figures
 from messaging.client import Producer
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import Address
 from tests.support.course import PARTITIONS, Stream
 
@@ -27,7 +27,7 @@ def main() -> int:
     figures = Figures()
     for rate in RATES:
         with Stream(f"{BROKER.host}:{BROKER.port}", REGISTRY) as stream:
-            cluster.configure(BROKER, cluster.TOPIC, {stream.name: {"compression.type": "snappy"}})
+            cluster.configure(BROKER, configs.TOPIC, {stream.name: {"compression.type": "snappy"}})
             _write(stream, rate)
             records = stream.records(stream.name)
             sizes = cluster.log_sizes(BROKER)

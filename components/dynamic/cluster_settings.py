@@ -29,7 +29,7 @@ from messaging.components.dynamic.restart_reasons import changes
 from messaging.components.dynamic.topics import LOOK_SECONDS
 from messaging.config.broker_settings import DYNAMIC, are_forgotten, same
 from messaging.conventions.naming import REPAIRING
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.model import has_internal_prefix
 from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, first_answer
 from messaging.report import by_hand, retention
@@ -107,11 +107,11 @@ class ClusterSettingsProvider(EmptyProvider):
         # its next start, if a topic was created and deleted since its last snapshot.
         changed: dict[str, str | None] = dict(_unapplied(live, wanted))
         changed |= dict.fromkeys({*olds.get("settings", {}), *_managed(live, wanted)} - {*wanted, *kept})
-        cluster.configure(address, cluster.BROKER, {cluster.WHOLE_CLUSTER: changed})
+        cluster.configure(address, configs.BROKER, {cluster.WHOLE_CLUSTER: changed})
         for broker, own in of_brokers.items():
             # Only a broker itself changes its own settings.
             removed = dict.fromkeys(own.keys() - kept)
-            cluster.configure(addresses(news)[broker], cluster.BROKER, {str(broker): removed})
+            cluster.configure(addresses(news)[broker], configs.BROKER, {str(broker): removed})
         _wait_until_applied(news | {"settings": wanted})
 
 
@@ -127,7 +127,7 @@ def _live_settings(
     def read(address: Address) -> tuple[Address, dict[str, str]]:
         cluster.check_cluster_id(address, str(props["clusterId"]), timeout=timeout)
         settings = cluster.configuration(
-            address, cluster.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True, timeout=timeout
+            address, configs.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True, timeout=timeout
         )
         return address, settings[cluster.WHOLE_CLUSTER]
 
@@ -268,7 +268,7 @@ def _min_in_sync_refusals(address: Address, olds: Mapping[str, Any], news: Mappi
         if has_internal_prefix(partition.topic) and not partition.is_canary
         if partition.min_in_sync < least and len(partition.replicas) <= least
     }
-    own = cluster.configuration(address, cluster.TOPIC, short, keys=[cluster.MIN_IN_SYNC], dynamic=True)
+    own = cluster.configuration(address, configs.TOPIC, short, keys=[cluster.MIN_IN_SYNC], dynamic=True)
     return [
         f"min.insync.replicas cannot be raised to {least}: with any broker away, nothing could be written to "
         f"{topic}. First: `messaging rebalance --copies {least + 1} --execute`, which takes "
@@ -282,7 +282,7 @@ def _wait_until_applied(props: Mapping[str, Any]) -> None:
     """Wait until each broker that answers uses the values; the others read them when they start."""
 
     def unapplied(broker: str, address: Address) -> list[str]:
-        live = cluster.configuration(address, cluster.BROKER, [broker])[broker]
+        live = cluster.configuration(address, configs.BROKER, [broker])[broker]
         return sorted(_unapplied(live, props["settings"]))
 
     for broker, address in addresses(props).items():

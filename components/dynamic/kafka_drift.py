@@ -9,7 +9,7 @@ from messaging.components.dynamic import retention_check
 from messaging.components.dynamic.provider import notify_once
 from messaging.components.dynamic.refreshing import has_refreshed
 from messaging.conventions.naming import REPAIRING
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import Address
 from messaging.kafka.wanted_topics import Size
 from messaging.report import retention
@@ -59,7 +59,7 @@ def of_topics(
     reverted = {*(recorded if has_refreshed() else changes.get("updated", ())), *changes.get("adopted", ())}
     names = reverted & present.keys() & wanted.keys()
     keys = [key for key in retention.OF_TOPICS if key not in ignored]
-    live = cluster.configuration(address, cluster.TOPIC, names, keys=keys, dynamic=True, timeout=timeout)
+    live = cluster.configuration(address, configs.TOPIC, names, keys=keys, dynamic=True, timeout=timeout)
     for name, actual in sorted(live.items()):
         # The program itself warns of a change of what the state has.
         if actual != recorded.get(name) and (

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 
 from messaging.components.dynamic.identity import overridable_refusals
-from messaging.kafka import cluster, stored_messages, wanted_topics
+from messaging.kafka import cluster, configs, stored_messages, wanted_topics
 from messaging.kafka.protocol import Address, NodeError
 from messaging.report import retention
 from messaging.report.retention import Settings
@@ -81,7 +81,7 @@ def of_brokers(
 def _inheriting(address: Address, before: Settings, after: Settings, timeout: float) -> list[str]:
     """Return the topics that lose messages by the brokers' new settings, which apply before a topic's own."""
     names = {partition.topic for partition in cluster.read_view(address).partitions}
-    settings = cluster.configuration(address, cluster.TOPIC, names, keys=_KEYS, dynamic=True, timeout=timeout)
+    settings = cluster.configuration(address, configs.TOPIC, names, keys=_KEYS, dynamic=True, timeout=timeout)
     old, new = retention.inherited(before), retention.inherited(after)
     reached = [name for name, own in settings.items() if retention.shortened(old | own, new | own, None)]
     return stored_messages.topics_with_messages(address, reached)

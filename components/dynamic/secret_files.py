@@ -16,7 +16,7 @@ from messaging.conventions.naming import GIVEN_EXPIRES
 from messaging.docker.docker_engine import connected, pull_if_missing
 from messaging.docker.files import put_files
 from messaging.docker.helpers import helper_container
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import Address
 from messaging.security.credentials import Login
 from messaging.waiting import until
@@ -54,7 +54,7 @@ class SecretFilesProvider(EmptyProvider):
             address = Address(host=listener["host"], port=int(broker["port"]), login=login)
             # Any change of a broker's own settings makes it reload its files; this one has no other effect.
             unset = {"listener.name.outside.ssl.keystore.location": None}
-            cluster.configure(address, cluster.BROKER, {str(int(broker["id"])): unset})
+            cluster.configure(address, configs.BROKER, {str(int(broker["id"])): unset})
         from messaging.security import certificates  # imports cryptography, which `write` does not need
 
         _wait_until_served(name, listener, certificates.first_as_der(news["files"][CLIENTS_FILE]))

@@ -12,7 +12,8 @@ from messaging.components.dynamic.provider import stand_ins
 from messaging.components.plan import listeners, topology
 from messaging.config.settings import Settings
 from messaging.conventions import ports
-from messaging.kafka.protocol import Address, NodeError, call, first_accessible
+from messaging.kafka import metadata
+from messaging.kafka.protocol import Address, Node, NodeError, first_accessible
 from messaging.security.credentials import Credentials
 
 Server = tuple[str, int]
@@ -82,7 +83,7 @@ class OtherBrokers:
             known = [Address(host=host, port=port, login=self.login) for host, port in sorted(self.servers)]
             with suppress(NodeError):
                 broker = first_accessible(known, timeout=_ANSWER_SECONDS)
-                answer = call(broker, "Metadata", topics=[], version=7, timeout=_ANSWER_SECONDS)
+                answer = metadata.read(Node.at(broker, _ANSWER_SECONDS), [])
                 return frozenset((_plain(node.host), node.port) for node in answer.brokers)
         return frozenset()
 

@@ -14,12 +14,13 @@ from typing import Any
 from confluent_kafka import KafkaError, KafkaException, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, OffsetSpec, ResourceType
 
-from messaging.admin import model
+from messaging.admin import coordinators, model
 from messaging.admin.model import Described, Offsets, Settings, Watermarks
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.conventions.naming import OFFSETS_TOPIC
-from messaging.kafka.model import PartitionId, PartitionMetadata, TopicMetadata
+from messaging.kafka import configs
+from messaging.kafka.model import Broker, Metadata, PartitionId, PartitionMetadata, ShareStart, TopicMetadata
 from messaging.kafka.progress_note import Progress
 from messaging.kafka.protocol import Address, NodeConnection, NodeError, first_answer, import_library
 from messaging.security.credentials import Credentials
@@ -77,9 +78,9 @@ class KafkaReader:
         self._lock = threading.Lock()
         self._admin: AdminClient | None = None
         self._has_max_timestamp: bool | None = None
-        self._known: tuple[float, model.Metadata | None] = (0.0, None)
+        self._known: tuple[float, Metadata | None] = (0.0, None)
 
-    def metadata(self, deadline: Deadline, *, fresh: bool = False) -> model.Metadata:
+    def metadata(self, deadline: Deadline, *, fresh: bool = False) -> Metadata:
         """Brokers and topics, at most METADATA_SECONDS old, or `fresh`."""
         until, known = self._known
         if fresh or known is None or until < time.monotonic():
@@ -160,8 +161,6 @@ class KafkaReader:
 
     def groups(self, deadline: Deadline) -> Described:
         """Return all groups that read topics, without their members, and what could not be read."""
-        from messaging.admin import coordinators  # loads kafka-python
-
         groups, problems = coordinators.listed(self.addresses(deadline), deadline)
         # No broker answers for the groups of a partition without a leader, and none reports them as missing.
         if (store := self.metadata(deadline).topics.get(OFFSETS_TOPIC)) and store.offline:
@@ -208,28 +207,20 @@ class KafkaReader:
 
     def describe(self, groups: Sequence[str], deadline: Deadline) -> Described:
         """Return these groups with their members, and what could not be read; an unknown group is dead."""
-        from messaging.admin import coordinators  # loads kafka-python
-
         return coordinators.describe(self.addresses(deadline), groups, deadline) if groups else ([], [])
 
     def committed(self, groups: Sequence[str], deadline: Deadline) -> dict[str, Offsets]:
         """Return committed offsets of each group; groups whose coordinator does not answer are left out."""
-        from messaging.admin import coordinators  # loads kafka-python
-
         return coordinators.committed(self.addresses(deadline), groups, deadline) if groups else {}
 
     def progress(self, groups: Sequence[str], deadline: Deadline) -> dict[str, dict[PartitionId, Progress]]:
         """Like `committed`, with what each commit's note says is finished beyond its offset."""
-        from messaging.admin import coordinators  # loads kafka-python
-
         return coordinators.progress(self.addresses(deadline), groups, deadline) if groups else {}
 
     def share_offsets(
         self, groups: Sequence[str], deadline: Deadline
-    ) -> dict[str, dict[PartitionId, model.ShareStart] | None]:
+    ) -> dict[str, dict[PartitionId, ShareStart] | None]:
         """Return where each share group goes on; None if Kafka is too old. Silent groups are left out."""
-        from messaging.admin import coordinators  # loads kafka-python
-
         return coordinators.share_offsets(self.addresses(deadline), groups, deadline) if groups else {}
 
     def group_settings(self, groups: Sequence[str], deadline: Deadline) -> dict[str, dict[str, str]]:
@@ -243,8 +234,6 @@ class KafkaReader:
 
     def notes(self, group: str, deadline: Deadline) -> dict[PartitionId, str]:
         """Return the metadata that was committed with the offsets of a group."""
-        from messaging.admin import coordinators  # loads kafka-python
-
         return coordinators.notes(self.addresses(deadline), group, deadline)
 
     def scan(self, begin: Offsets, end: Offsets, deadline: Deadline, most: float) -> Iterator[model.Record]:
@@ -254,7 +243,9 @@ class KafkaReader:
     def _any_broker_knows(self, topic: str, deadline: Deadline) -> bool:
         from messaging.kafka import cluster as nodes  # loaded late: short commands do not need it
 
-        answers = self.ask_brokers(lambda broker: nodes.configuration(broker, nodes.TOPIC, [topic]), deadline)
+        answers = self.ask_brokers(
+            lambda broker: nodes.configuration(broker, configs.TOPIC, [topic]), deadline
+        )
         return any(answers.values())
 
     def _offers_max_timestamp(self, deadline: Deadline) -> bool:
@@ -270,15 +261,18 @@ class KafkaReader:
                 raise ReadError(str(error)) from None
         return self._has_max_timestamp
 
-    def _read_metadata(self, deadline: Deadline) -> model.Metadata:
+    def _read_metadata(self, deadline: Deadline) -> Metadata:
         # Always all topics: a request for a single name may create the topic.
         listed = self._call("list_topics", deadline, seconds="timeout")
         if not listed.brokers:
             raise ReadError(f"Kafka named no broker (bootstrap {self.client['bootstrap.servers']})")
-        return model.Metadata(
-            cluster_id=listed.cluster_id,
-            brokers=tuple(sorted(listed.brokers.values(), key=lambda broker: broker.id)),
+        return Metadata(
+            cluster_id=listed.cluster_id or "",
+            brokers=tuple(
+                Broker(id=at.id, host=at.host, port=at.port) for _, at in sorted(listed.brokers.items())
+            ),
             topics={name: _topic(topic) for name, topic in sorted(listed.topics.items())},
+            login=self.login,
         )
 
     def _configs(self, kind: ResourceType, names: Iterable[Any], deadline: Deadline) -> dict[Any, Settings]:

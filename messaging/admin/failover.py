@@ -5,9 +5,10 @@ from collections.abc import Callable
 
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Metadata
 from messaging.admin.timed_reads import Deadline, ReadError
-from messaging.kafka.protocol import Address, call
+from messaging.kafka import groups
+from messaging.kafka.model import Metadata
+from messaging.kafka.protocol import Address, Node
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
@@ -34,7 +35,7 @@ def read[T](cluster: KafkaReader, reader: Callable[[], T], is_complete: Callable
 
 def probe(broker: Address) -> None:
     """Raise a NodeError unless a broker answers."""
-    call(broker, "ListGroups", timeout=_PROBE_SECONDS, version=5)
+    groups.listed(Node.at(broker, _PROBE_SECONDS))
 
 
 def _has_failed_over(cluster: KafkaReader, before: Metadata) -> bool:

@@ -9,10 +9,10 @@ from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import CONSUMER, SHARE, Group, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
 from messaging.conventions.naming import RESTORED_GROUP
-from messaging.kafka.model import PartitionId
+from messaging.kafka.model import CONSUMER, SHARE, Group, PartitionId
 
 MAX_GROUPS = 1_000
 

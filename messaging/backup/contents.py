@@ -2,19 +2,18 @@
 
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
 from typing import Any
 
 from messaging.admin import lookup, topics
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import SHARE
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import saved_schemas, share_groups
 from messaging.conventions.naming import RESTORE_GROUP, RESTORED_GROUP, SCHEMAS_TOPIC, SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
-from messaging.kafka.model import TopicMetadata
-from messaging.kafka.protocol import call, first_answer
+from messaging.kafka.metadata import read_with_ids
+from messaging.kafka.model import SHARE, TopicMetadata
+from messaging.kafka.protocol import Node, first_answer
 from messaging.registry.client import RegisteredSchema, RegistryClient, RegistryError, UnreachableError
 from messaging.registry.referrers import other_schemas
 from messaging.report.retention import OF_BROKERS
@@ -46,11 +45,9 @@ def of_each[Answer](
 
 def topic_ids(cluster: KafkaReader) -> dict[str, str]:
     """Return the id of each topic, if the cluster gives them ids."""
-    ask = partial(
-        call, name="Metadata", topics=None, allow_auto_topic_creation=False, version=10, timeout=_SECONDS / 6
-    )
-    answer = first_answer(cluster.addresses(Deadline(_SECONDS)), ask)
-    return {topic.name: str(topic.topic_id) for topic in answer.topics if topic.topic_id}
+    brokers = cluster.addresses(Deadline(_SECONDS))
+    answer = first_answer(brokers, lambda broker: read_with_ids(Node.at(broker, _SECONDS / 6)))
+    return {name: str(topic_id) for name, topic_id in answer.ids.items() if topic_id}
 
 
 def topic_entry(

@@ -1,37 +1,34 @@
-"""Client quotas, for which confluent-kafka has no API."""
+"""Saves and restores client quotas."""
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.conventions import disk_guard
 from messaging.errors import MessagingError
-from messaging.kafka.protocol import UnknownRequestError, call, error_name, first_answer
+from messaging.kafka import quotas as requests
+from messaging.kafka.protocol import Node, UnknownRequestError, error_name, first_answer
 
 log = logging.getLogger(__name__)
 
 _SECONDS = 20.0
-_NOT_OFFERED = (31, 35)
-"""Kafka's errors for a client without rights to the cluster, and for a request that it does not serve."""
 
 
 def read(cluster: KafkaReader) -> list[dict[str, Any]]:
     """Return all quotas but the disk guard's, with their entities; empty if the cluster hides them."""
     try:
-        answer = _ask(cluster, "DescribeClientQuotas", components=[], strict=False)
+        answer = _ask(cluster, requests.describe)
     except UnknownRequestError:
         answer = None
-    if answer is None or answer.error_code in _NOT_OFFERED:
+    if answer is None or answer.code in requests.HIDDEN:
         log.info("the backup has no quotas: the cluster does not show them to this client")
         return []
-    if answer.error_code:
-        raise MessagingError(f"the quotas cannot be read: {error_name(answer.error_code)}")
+    if answer.code:
+        raise MessagingError(f"the quotas cannot be read: {error_name(answer.code)}")
     quotas = []
-    for entry in answer.entries or ():
-        entity = {part.entity_type: part.entity_name for part in entry.entity}
-        limits = {limit.key: limit.value for limit in entry.values}
+    for entity, limits in answer.value:
         # A restored hold would last for ever on a cluster without a disk guard.
         if disk_guard.is_guards(disk_guard.Entity.of(entity), limits.get(disk_guard.PRODUCE_RATE)):
             del limits[disk_guard.PRODUCE_RATE]
@@ -44,16 +41,12 @@ def write(cluster: KafkaReader, quotas: Sequence[dict[str, Any]]) -> None:
     """Sets quotas; others stay as they are."""
     if not quotas:
         return
-    entries = [
-        ([*quota["entity"].items()], [(key, value, False) for key, value in quota["limits"].items()])
-        for quota in quotas
-    ]
-    for entry in _ask(cluster, "AlterClientQuotas", entries=entries, validate_only=False).entries:
-        if entry.error_code:
-            reason = entry.error_message or error_name(entry.error_code)
-            raise MessagingError(f"a quota was refused: {reason}")
+    changes = [(quota["entity"], quota["limits"]) for quota in quotas]
+    answer = _ask(cluster, lambda node: requests.alter(node, changes))
+    if answer.code:
+        raise MessagingError(f"a quota was refused: {answer.reason}")
 
 
-def _ask(cluster: KafkaReader, name: str, **fields: Any) -> Any:
+def _ask[Answer](cluster: KafkaReader, request: Callable[[Node], Answer]) -> Answer:
     addresses = cluster.addresses(Deadline(_SECONDS))
-    return first_answer(addresses, lambda address: call(address, name, timeout=_SECONDS, version=0, **fields))
+    return first_answer(addresses, lambda address: request(Node.at(address, _SECONDS)))

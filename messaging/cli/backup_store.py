@@ -9,7 +9,6 @@ import typer
 from messaging.admin import formats
 from messaging.backup import missing_types
 from messaging.backup import store as stores
-from messaging.backup.log.damage import RUNBOOK
 from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import seen_restores
 from messaging.backup.store import DamagedError, Notes, Point, Store, marks, restores
@@ -18,6 +17,7 @@ from messaging.cli import context, output
 from messaging.cli.output import Form, options
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import MessagingError
+from messaging.kafka.damage import RUNBOOK
 from messaging.stack import backup_limit
 from messaging.texts.text import counted, short_list
 

@@ -7,13 +7,13 @@ import typer
 from messaging.admin import lookup
 from messaging.admin.alter import groups as alter_groups
 from messaging.admin.groups import GroupLag, PartitionLag
-from messaging.admin.model import CONSUMER
 from messaging.admin.positions import GRAMMAR
 from messaging.cli import context, output
 from messaging.cli.command_groups import verbs
 from messaging.cli.consent import Consent, DryRun, Execute, Yes
 from messaging.cli.output import Form, Internal, Watch, options
 from messaging.errors import CommandError
+from messaging.kafka.model import CONSUMER
 from messaging.operations.groups import (
     chosen_groups,
     list_groups,

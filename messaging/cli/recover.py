@@ -10,7 +10,6 @@ from typing import Annotated, Any, NamedTuple
 
 import typer
 
-from messaging.backup.log.batches import UnreadableError
 from messaging.backup.restore.source import Source
 from messaging.backup.store import DamagedError, Store
 from messaging.cli import context, output, recover_by_hand, recover_result
@@ -20,6 +19,7 @@ from messaging.cli.output import Form, options
 from messaging.cli.restore_options import AcceptLoss, At, KeepOld, Recent, SkipDamaged, Whole, moment_of
 from messaging.cli.store_options import Authority, Endpoint, Region, Where, open_store
 from messaging.errors import CommandError
+from messaging.kafka.batches import UnreadableError
 from messaging.operations.recovery import (
     backend,
     extent,

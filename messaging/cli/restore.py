@@ -18,7 +18,6 @@ from messaging.admin.lookup import deadline
 from messaging.backup import checkpoints
 from messaging.backup.archive.archive import ArchiveReader
 from messaging.backup.contents import SKIP_DAMAGED
-from messaging.backup.log.batches import UnreadableError
 from messaging.backup.restore import occupied, overlaps, points, restoring, selection, source, unfilled
 from messaging.backup.restore.held_topics import Scope
 from messaging.backup.restore.job import RestoreJob
@@ -32,6 +31,7 @@ from messaging.cli.store_options import Authority, Endpoint, Region, open_store
 from messaging.conventions.naming import BACKUP
 from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import CommandError, MessagingError
+from messaging.kafka.batches import UnreadableError
 from messaging.operations.holding import writers_of
 from messaging.operations.recovery import retirement
 from messaging.registry.transport import OUTAGE_SECONDS

@@ -5,17 +5,15 @@ cannot remove partitions: after brokers have left, the others take turns in lead
 """
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
 
 from messaging.conventions.naming import CANARY_TOPIC
-from messaging.kafka import cluster
+from messaging.kafka import cluster, metadata, topics
 from messaging.kafka.model import Broker
-from messaging.kafka.protocol import ANSWER_SECONDS, Address, NodeError, call, error_name
+from messaging.kafka.protocol import ANSWER_SECONDS, Address, Node, NodeError, Reply
+from messaging.kafka.topics import NewTopic
 
 SETTINGS = {"cleanup.policy": "delete", "retention.ms": "3600000", "segment.ms": "3600000"}
 """Everything else is the cluster's default, as for an application's topic."""
-_UNKNOWN_TOPIC = 3
-_TOPIC_EXISTS = 36
 _CHANGE_MS = 10_000
 _CHANGE_SECONDS = 15
 
@@ -36,13 +34,9 @@ def describe(
     address: Address, *, timeout: float = ANSWER_SECONDS
 ) -> tuple[list[Broker], dict[int, tuple[int, ...]]]:
     """Return the brokers that serve, and the replicas of each partition; none if the topic is missing."""
-    fields = {"topics": [CANARY_TOPIC], "allow_auto_topic_creation": False, "version": 7}
-    answer = call(address, "Metadata", **fields, timeout=timeout)
-    return [Broker(id=broker.node_id, rack=broker.rack) for broker in answer.brokers], {
-        partition.partition_index: tuple(partition.replica_nodes)
-        for topic in answer.topics
-        for partition in topic.partitions
-    }
+    answer = metadata.read(Node.at(address, timeout), [CANARY_TOPIC])
+    partitions = (partition for topic in answer.topics.values() for partition in topic.partitions)
+    return list(answer.brokers), {partition.id: partition.replicas for partition in partitions}
 
 
 def spread(address: Address, brokers: Collection[Broker], copies: int) -> dict[int, tuple[int, ...]]:
@@ -51,7 +45,7 @@ def spread(address: Address, brokers: Collection[Broker], copies: int) -> dict[i
     count = max(len(brokers), len(present))
     wanted = {number: replicas(number, brokers, copies) for number in range(count)}
     if not present:
-        _create(address, (-1, -1, [(number, list(ids)) for number, ids in wanted.items()]), SETTINGS)
+        _create(address, NewTopic(SETTINGS, assigned=list(wanted.values())))
         return wanted
     if count > len(present):
         # Kafka wants as many replicas for a new partition as the first one has.
@@ -67,37 +61,34 @@ def create(
     address: Address, partitions: int, copies: int, settings: Mapping[str, str], *, dry_run: bool
 ) -> None:
     """Create the topic on brokers that Kafka chooses: hosted clusters refuse an assignment."""
-    _create(address, (partitions, copies, []), settings, dry_run=dry_run)
+    _create(address, NewTopic(settings, partitions, copies), dry_run=dry_run)
 
 
-def _create(
-    address: Address, size: tuple[int, int, list[Any]], settings: Mapping[str, str], *, dry_run: bool = False
-) -> None:
-    fields = {"topics": [(CANARY_TOPIC, *size, list(settings.items()))], "validate_only": dry_run}
-    answer = call(
-        address, "CreateTopics", **fields, timeout_ms=_CHANGE_MS, version=5, timeout=_CHANGE_SECONDS
-    )
-    _raise("create", answer.topics[0], unless=_TOPIC_EXISTS)
+def _create(address: Address, topic: NewTopic, *, dry_run: bool = False) -> None:
+    node = Node.at(address, _CHANGE_SECONDS)
+    (result,) = topics.create(node, {CANARY_TOPIC: topic}, timeout_ms=_CHANGE_MS, dry_run=dry_run).values()
+    _raise("create", result, unless=topics.EXISTS)
 
 
 def add_partitions(
     address: Address, count: int, assigned: Sequence[Sequence[int]] = (), *, dry_run: bool = False
 ) -> None:
     """Raise the number of partitions to ``count``; ``assigned`` has the brokers of the new ones."""
-    topics = [(CANARY_TOPIC, count, [(list(ids),) for ids in assigned] or None)]
-    fields = {"topics": topics, "timeout_ms": _CHANGE_MS, "validate_only": dry_run}
-    answer = call(address, "CreatePartitions", **fields, version=3, timeout=_CHANGE_SECONDS)
-    _raise("add partitions to", answer.results[0])
+    node = Node.at(address, _CHANGE_SECONDS)
+    result = topics.add_partitions(
+        node, CANARY_TOPIC, count, assigned, timeout_ms=_CHANGE_MS, dry_run=dry_run
+    )
+    _raise("add partitions to", result)
 
 
 def delete(address: Address) -> None:
     """Delete the topic, if it exists."""
-    fields = {"topic_names": [CANARY_TOPIC], "timeout_ms": _CHANGE_MS}
-    answer = call(address, "DeleteTopics", **fields, version=5, timeout=_CHANGE_SECONDS)
-    _raise("delete", answer.responses[0], unless=_UNKNOWN_TOPIC)
+    result = topics.delete(Node.at(address, _CHANGE_SECONDS), CANARY_TOPIC, timeout_ms=_CHANGE_MS)
+    _raise("delete", result, unless=topics.UNKNOWN)
 
 
-def _raise(action: str, result: Any, *, unless: int = 0) -> None:
-    if result.error_code not in (0, unless):
-        reason = str(result.error_message or error_name(result.error_code)).removesuffix(".")
-        raise NodeError(f"Kafka refuses to {action} the topic {CANARY_TOPIC}: {reason}")
+def _raise(action: str, result: Reply[object], *, unless: int = 0) -> None:
+    if result.code not in (0, unless):
+        raise NodeError(
+            f"Kafka refuses to {action} the topic {CANARY_TOPIC}: {result.reason.removesuffix('.')}"
+        )

@@ -11,9 +11,9 @@ from itertools import chain
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.groups import GroupLag, list_groups
-from messaging.admin.model import Metadata, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import Deadline, attempt, gather
-from messaging.kafka.model import PartitionId
+from messaging.kafka.model import Metadata, PartitionId
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 

@@ -269,7 +269,7 @@ def overview(cluster: KafkaReader, deadline: Deadline) -> dict[str, Any]:
         "offline": sum(partition.leader is None for partition in partitions),
     }
     return {
-        "cluster_id": metadata.cluster_id,
+        "cluster_id": metadata.cluster_id or None,
         "brokers": [
             {
                 "id": number,

@@ -5,25 +5,26 @@ own client would choose a node by itself, perhaps the one that is down.
 """
 
 import struct
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 
-from messaging.kafka.model import Broker, Features, Partition, Quorum, View
+from messaging.kafka import access, configs, logs, metadata, quotas
+from messaging.kafka.configs import BROKER, TOPIC
+from messaging.kafka.model import Features, Metadata, Partition, Quorum, View
 from messaging.kafka.protocol import (
     ANSWER_SECONDS,
     Address,
+    Node,
     NodeError,
     UnknownRequestError,
     ask,
-    call,
-    error_name,
 )
+from messaging.kafka.raw import by_topic, call, reply
+from messaging.kafka.topics import EXISTS, UNKNOWN, NewTopic
+from messaging.kafka.topics import create as create_topics
 
-TOPIC = 2
-BROKER = 4
-GROUP = 32
 WHOLE_CLUSTER = ""
 """Used instead of a broker's id for settings that apply to all brokers."""
 METADATA_VERSION = "metadata.version"
@@ -32,61 +33,68 @@ _IDLE_RECORD_MS = 500
 MIN_IN_SYNC = "min.insync.replicas"
 COPIES = "default.replication.factor"
 
-_UNKNOWN_TOPIC = 3
-_TOPIC_EXISTS = 36
+_NOT_AUTHORIZED = 31
 _NOT_REGISTERED = 102
 _INVALID = (40, 42)
 """Kafka reports a wrong setting as an invalid config or as an invalid request."""
-_DYNAMIC_SOURCES = {TOPIC: (1,), BROKER: (2, 3)}
-_OF_ONE_BROKER = 2
-_OF_GROUP = 8
-_SET = 0
-_DELETE = 1
+_DYNAMIC_SOURCES = {TOPIC: (configs.OF_TOPIC,), BROKER: (configs.OF_ONE_BROKER, configs.OF_ALL_BROKERS)}
 _UPGRADE = 1
-_HIDDEN = (31, 35)
-"""CLUSTER_AUTHORIZATION_FAILED and UNSUPPORTED_VERSION."""
-_ANY_NAMED = 2
 
 
 def read_view(address: Address, *, cluster_id: str = "") -> View:
     """Return brokers and partitions as a node sees them; it must belong to `cluster_id`, if given."""
     answer = _metadata(address, None, cluster_id, ANSWER_SECONDS)
-    topics = {topic.name: topic.partitions for topic in answer.topics if not topic.error_code}
     # A topic that was deleted in the meantime has none.
-    least = configuration(address, TOPIC, topics, keys=[MIN_IN_SYNC])
+    least = configuration(address, TOPIC, answer.topics.keys() - set(answer.failed), keys=[MIN_IN_SYNC])
     partitions = (
         Partition(
             topic=name,
-            number=partition.partition_index,
-            leader=partition.leader_id,
-            replicas=tuple(partition.replica_nodes),
-            in_sync=tuple(partition.isr_nodes),
+            number=partition.id,
+            leader=answer.unlisted_leaders[name, partition.id]
+            if partition.leader is None
+            else partition.leader,
+            replicas=partition.replicas,
+            in_sync=partition.isr,
             min_in_sync=int(values[MIN_IN_SYNC]),
-            epoch=partition.leader_epoch,
+            epoch=answer.epochs[name, partition.id],
         )
         for name, values in least.items()
-        for partition in topics[name]
+        for partition in answer.topics[name].partitions
     )
     return View(
-        cluster_id=answer.cluster_id or "",
-        brokers=tuple(
-            Broker(id=broker.node_id, rack=broker.rack)
-            for broker in sorted(answer.brokers, key=lambda broker: broker.node_id)
-        ),
+        cluster_id=answer.cluster_id,
+        brokers=tuple(sorted(answer.brokers, key=lambda broker: broker.id)),
         partitions=tuple(sorted(partitions)),
     )
 
 
 def quorum(address: Address) -> Quorum:
     """The controllers' quorum; the node passes the question to the active controller."""
-    # Version 1 (Kafka 3.4) is the first with the time when a voter last caught up.
-    answer = call(address, "DescribeQuorum", topics=[("__cluster_metadata", [(0,)])], version=1)
+    answer = _describe_quorum(Node.at(address))
     _raise(address, "has no answer about the quorum yet", answer)
     partition = answer.topics[0].partitions[0]
     _raise(address, "has no answer about the quorum yet", partition)
     return Quorum(
         leader_id=partition.leader_id, voters=_caught_up_at(partition), epoch=partition.leader_epoch
     )
+
+
+def reaches_controller(node: Node) -> bool | None:
+    """Return whether the active controller answers through a broker; None if this client cannot ask that."""
+    try:
+        answer = _describe_quorum(node)
+    except UnknownRequestError:
+        return None
+    except NodeError:
+        return False
+    if answer.error_code == _NOT_AUTHORIZED:
+        return None
+    return not (answer.error_code or answer.topics[0].partitions[0].error_code)
+
+
+def _describe_quorum(node: Node) -> Any:
+    # Version 1 (Kafka 3.4) is the first with the time when a voter last caught up.
+    return call(node, "DescribeQuorum", topics=[("__cluster_metadata", [(0,)])], version=1)
 
 
 def _caught_up_at(partition: Any) -> dict[int, int]:
@@ -110,11 +118,9 @@ def check_cluster_id(address: Address, cluster_id: str, *, timeout: float = ANSW
     _metadata(address, [], cluster_id, timeout)
 
 
-def _metadata(address: Address, topics: list[str] | None, cluster_id: str, timeout: float) -> Any:
+def _metadata(address: Address, topics: list[str] | None, cluster_id: str, timeout: float) -> Metadata:
     """The node's metadata of these topics; of all topics for None."""
-    answer = call(
-        address, "Metadata", topics=topics, allow_auto_topic_creation=False, version=7, timeout=timeout
-    )
+    answer = metadata.read(Node.at(address, timeout), topics)
     if cluster_id and answer.cluster_id != cluster_id:
         raise NodeError(
             f"{address} belongs to another Kafka cluster: its id is {answer.cluster_id or 'unknown'}, "
@@ -136,126 +142,109 @@ def configuration(
 
     Only a broker itself knows its own settings. ``dynamic`` leaves out static settings and defaults.
     """
-    resources = [(kind, name, keys) for name in sorted(names)]
-    if not resources:
+    if not (asked := sorted(names)):
         return {}
-    fields = {"resources": resources, "include_synonyms": False, "include_documentation": False}
-    settings = {}
-    for result in call(address, "DescribeConfigs", **fields, version=4, timeout=timeout).results:
-        if result.error_code != _UNKNOWN_TOPIC:
-            _raise(address, "cannot describe its configuration", result)
-            settings[result.resource_name] = {
-                entry.name: entry.value
-                for entry in result.configs
-                if entry.value is not None and (not dynamic or entry.config_source in _DYNAMIC_SOURCES[kind])
-            }
-    return settings
+    return {
+        name: _values(
+            result.checked(address, "cannot describe its configuration"),
+            _DYNAMIC_SOURCES[kind] if dynamic else None,
+        )
+        for name, result in configs.describe(Node.at(address, timeout), kind, asked, keys).items()
+        if result.code != UNKNOWN
+    }
 
 
 def group_settings(
     address: Address, groups: Iterable[str], *, timeout: float = ANSWER_SECONDS
 ) -> dict[str, dict[str, str]]:
     """Return the settings that each group has of its own, without the groups that may not be described."""
-    resources = [(GROUP, name, None) for name in groups]
-    fields = {"resources": resources, "include_synonyms": False, "include_documentation": False}
+    described = configs.describe(Node.at(address, timeout), configs.GROUP, groups)
     return {
-        result.resource_name: {
-            entry.name: entry.value
-            for entry in result.configs
-            if entry.value is not None and entry.config_source == _OF_GROUP
-        }
-        for result in call(address, "DescribeConfigs", **fields, version=4, timeout=timeout).results
-        if not result.error_code
+        name: _values(result.value, [configs.OF_GROUP])
+        for name, result in described.items()
+        if not result.code
     }
 
 
 def own_settings(address: Address, broker: int, *, timeout: float = ANSWER_SECONDS) -> dict[str, str]:
     """Return the dynamic settings of this broker alone, which override those of the whole cluster."""
-    resources = [(BROKER, str(broker), None)]
-    fields = {"resources": resources, "include_synonyms": False, "include_documentation": False}
-    (result,) = call(address, "DescribeConfigs", **fields, version=4, timeout=timeout).results
-    _raise(address, "cannot describe its configuration", result)
+    (result,) = configs.describe(Node.at(address, timeout), BROKER, [str(broker)]).values()
+    return _values(result.checked(address, "cannot describe its configuration"), [configs.OF_ONE_BROKER])
+
+
+def _values(settings: Iterable[configs.Setting], sources: Collection[int] | None) -> dict[str, str]:
     return {
         entry.name: entry.value
-        for entry in result.configs
-        if entry.value is not None and entry.config_source == _OF_ONE_BROKER
+        for entry in settings
+        if entry.value is not None and (sources is None or entry.source in sources)
     }
 
 
 def configure(address: Address, kind: int, changes: Mapping[str, Mapping[str, str | None]]) -> None:
     """Changes settings while Kafka runs, without touching others; None removes a setting."""
-    resources = [
-        (kind, name, [(key, _DELETE if value is None else _SET, value) for key, value in values.items()])
-        for name, values in sorted(changes.items())
-        if values
-    ]
-    if resources:
-        fields = {"resources": resources, "validate_only": False}
-        for result in call(address, "IncrementalAlterConfigs", **fields, version=1, timeout=20).responses:
-            _raise(address, f"refuses settings of {result.resource_name or 'all brokers'}", result)
+    if wanted := {name: values for name, values in changes.items() if values}:
+        for name, result in configs.alter(Node.at(address, 20), kind, wanted).items():
+            result.checked(address, f"refuses settings of {name or 'all brokers'}")
 
 
 def settings_rejection(address: Address, values: Mapping[str, str]) -> str:
     """Why brokers would reject these common settings; empty if they would accept them, or do not answer."""
-    resources = [(BROKER, WHOLE_CLUSTER, [(key, _SET, value) for key, value in values.items()])]
     with suppress(NodeError):
-        answer = call(address, "IncrementalAlterConfigs", resources=resources, validate_only=True, version=1)
-        (result,) = answer.responses
-        if result.error_code in _INVALID:
-            return str(result.error_message).removeprefix("requirement failed: ").removesuffix(".")
+        (result,) = configs.alter(Node.at(address), BROKER, {WHOLE_CLUSTER: values}, dry_run=True).values()
+        if result.code in _INVALID:
+            return result.reason.removeprefix("requirement failed: ").removesuffix(".")
     return ""
 
 
 def clients_with_quota(address: Address, *, timeout: float = ANSWER_SECONDS) -> set[str]:
     """Client ids with a quota of their own."""
-    of_clients = [("client-id", _ANY_NAMED, None)]
-    answer = call(
-        address, "DescribeClientQuotas", components=of_clients, strict=True, version=0, timeout=timeout
-    )
-    _raise(address, "cannot list the quotas", answer)
-    return {part.entity_name for entry in answer.entries or () for part in entry.entity}
+    answer = quotas.describe(Node.at(address, timeout), ("client-id", quotas.ANY_NAMED, None))
+    listed = answer.checked(address, "cannot list the quotas")
+    return {name for quota in listed for name in quota.entity.values() if name is not None}
 
 
 def quota_limits(address: Address) -> set[tuple[str, str, str]] | None:
     """Entity type, name (empty for the default) and key of each limit; None if the cluster hides them."""
     try:
-        answer = call(address, "DescribeClientQuotas", components=[], strict=False, version=0)
+        answer = quotas.describe(Node.at(address))
     except UnknownRequestError:
         return None
-    if answer.error_code in _HIDDEN:
+    if answer.code in quotas.HIDDEN:
         return None
-    _raise(address, "cannot list the quotas", answer)
     return {
-        (entry.entity[0].entity_type, entry.entity[0].entity_name or "", limit.key)
-        for entry in answer.entries or ()
-        if len(entry.entity) == 1
-        for limit in entry.values
+        (kind, name or "", key)
+        for entity, limits in answer.checked(address, "cannot list the quotas")
+        if len(entity) == 1
+        for kind, name in entity.items()
+        for key in limits
     }
 
 
 def users_with_password(address: Address, *, timeout: float = ANSWER_SECONDS) -> set[str]:
     """Users with a SCRAM credential."""
-    answer = call(address, "DescribeUserScramCredentials", users=None, version=0, timeout=timeout)
-    _raise(address, "cannot list the users", answer)
-    return {result.user for result in answer.results if result.credential_infos}
+    users = access.scram_users(Node.at(address, timeout)).checked(address, "cannot list the users")
+    return {user for user, has_password in users.items() if has_password}
 
 
 def log_sizes(address: Address) -> dict[tuple[str, int], int]:
     """Size of each partition's log on the node, in bytes."""
     return {
-        (topic.name, partition.partition_index): partition.partition_size
-        for folder in call(address, "DescribeLogDirs", topics=None, version=2).results
-        if not folder.error_code
-        for topic in folder.topics
-        for partition in topic.partitions
-        if not partition.is_future_key
+        partition: size
+        for folder in logs.folders(Node.at(address), with_logs=True, with_disks=False)
+        if not folder.code
+        for partition, size, is_future in folder.logs
+        if not is_future
     }
 
 
 def features(address: Address) -> Features:
     """The features that the node supports and those that are finalized."""
     answer = call(
-        address, "ApiVersions", client_software_name="messaging", client_software_version="1", version=4
+        Node.at(address),
+        "ApiVersions",
+        client_software_name="messaging",
+        client_software_version="1",
+        version=4,
     )
     _raise(address, "cannot list its features", answer)
     return Features(
@@ -268,7 +257,7 @@ def finalize(address: Address, levels: Mapping[str, int], *, dry_run: bool) -> N
     """Finalizes features up to these levels, all or none; `dry_run` only asks whether that is possible."""
     updates = [(feature, level, _UPGRADE) for feature, level in sorted(levels.items())]
     fields = {"timeout_ms": 20_000, "feature_updates": updates, "validate_only": dry_run}
-    answer = call(address, "UpdateFeatures", **fields, version=1, timeout=25)
+    answer = call(Node.at(address, 25), "UpdateFeatures", **fields, version=1)
     _raise(address, "refuses to finish the upgrade", answer)
     for result in answer.results:
         _raise(address, f"refuses {result.feature} {levels[result.feature]}", result)
@@ -276,7 +265,7 @@ def finalize(address: Address, levels: Mapping[str, int], *, dry_run: bool) -> N
 
 def reassignments(address: Address) -> dict[tuple[str, int], tuple[int, ...]]:
     """Return the partitions that are being reassigned, with their target brokers."""
-    answer = call(address, "ListPartitionReassignments", timeout_ms=5000, topics=None, version=0, timeout=10)
+    answer = call(Node.at(address, 10), "ListPartitionReassignments", timeout_ms=5000, topics=None, version=0)
     _raise(address, "cannot list the partition reassignments", answer)
     return {
         (topic.name, partition.partition_index): tuple(
@@ -289,9 +278,9 @@ def reassignments(address: Address) -> dict[tuple[str, int], tuple[int, ...]]:
 
 def move(address: Address, brokers: Mapping[tuple[str, int], tuple[int, ...]]) -> None:
     """Start reassigning partitions to these brokers, the preferred leader first."""
-    topics = _by_topic({key: (key[1], list(replicas)) for key, replicas in brokers.items()})
+    topics = by_topic((key, (key[1], list(replicas))) for key, replicas in sorted(brokers.items()))
     fields = {"timeout_ms": 20_000, "topics": topics}
-    answer = call(address, "AlterPartitionReassignments", **fields, version=0, timeout=25)
+    answer = call(Node.at(address, 25), "AlterPartitionReassignments", **fields, version=0)
     _raise(address, "refuses to move partitions", answer)
     for topic in answer.responses:
         for partition in topic.partitions:
@@ -303,18 +292,10 @@ def elect(address: Address, partitions: Iterable[tuple[str, int]], *, unclean: b
 
     An ``unclean`` election may choose a replica that lacks messages, which are then lost.
     """
-    topics = _by_topic({key: key[1] for key in partitions})
+    topics = by_topic((key, key[1]) for key in sorted(set(partitions)))
     fields = {"election_type": int(unclean), "topic_partitions": topics, "timeout_ms": 5000}
-    answer = call(address, "ElectLeaders", **fields, version=2, timeout=10)
+    answer = call(Node.at(address, 10), "ElectLeaders", **fields, version=2)
     _raise(address, "refuses to elect leaders", answer)
-
-
-def _by_topic(partitions: Mapping[tuple[str, int], Any]) -> list[tuple[str, list[Any]]]:
-    """Groups data of partitions by topic, as requests need it."""
-    topics: dict[str, list[Any]] = {}
-    for (topic, _), content in sorted(partitions.items()):
-        topics.setdefault(topic, []).append(content)
-    return list(topics.items())
 
 
 def eligible(address: Address, topics: Iterable[str]) -> dict[tuple[str, int], tuple[int, ...]]:
@@ -340,7 +321,7 @@ def _described(address: Address, topics: Iterable[str]) -> Iterator[tuple[tuple[
     query = [(name,) for name in sorted(topics)]
     cursor = None
     while query:
-        answer = call(address, "DescribeTopicPartitions", topics=query, cursor=cursor, version=0)
+        answer = call(Node.at(address), "DescribeTopicPartitions", topics=query, cursor=cursor, version=0)
         for topic in answer.topics:
             for partition in topic.partitions:
                 yield (topic.name, partition.partition_index), partition
@@ -351,11 +332,10 @@ def _described(address: Address, topics: Iterable[str]) -> Iterator[tuple[tuple[
 
 def create(address: Address, topics: Iterable[str], config: Mapping[str, str]) -> None:
     """Creates topics with one partition and the brokers' default replication; existing topics stay."""
-    entries: list[Any] = [(name, 1, -1, [], list(config.items())) for name in sorted(topics)]
-    fields = {"topics": entries, "timeout_ms": 10_000, "validate_only": False}
-    for result in call(address, "CreateTopics", **fields, version=5, timeout=15).topics:
-        if result.error_code != _TOPIC_EXISTS:
-            _raise(address, f"refuses to create {result.name}", result)
+    wanted = dict.fromkeys(topics, NewTopic(config, partitions=1))
+    for name, result in create_topics(Node.at(address, 15), wanted, timeout_ms=10_000).items():
+        if result.code != EXISTS:
+            result.checked(address, f"refuses to create {name}")
 
 
 def unregister(address: Address, broker: int) -> None:
@@ -366,9 +346,7 @@ def unregister(address: Address, broker: int) -> None:
 
 
 def _raise(address: Address, problem: str, result: Any) -> None:
-    if result.error_code:
-        reason = getattr(result, "error_message", None) or error_name(result.error_code)
-        raise NodeError(f"{address} {problem}: {reason}")
+    reply(result, None).checked(address, problem)
 
 
 class _Unregister:

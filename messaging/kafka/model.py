@@ -1,9 +1,13 @@
-"""Plain frozen values of a cluster: its brokers, topics, partitions and controllers. Pure."""
+"""Plain frozen values of a cluster: its brokers, topics, partitions, controllers and groups. Pure."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import cached_property
+from uuid import UUID
 
 from messaging.conventions.naming import CANARY_TOPIC
+from messaging.kafka.protocol import Address
+from messaging.security.credentials import Credentials, Login
 
 PartitionId = tuple[str, int]
 """A topic, and the number of one of its partitions."""
@@ -94,12 +98,15 @@ class Broker:
     """A registered broker that is not fenced."""
 
     id: int
-    rack: str | None
+    rack: str | None = None
+    host: str = field(default="", compare=False)
+    """With `port`, what it advertises to this client."""
+    port: int = field(default=0, compare=False)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class View:
-    """The cluster as one node sees it."""
+    """What restarts are judged by: one node's :class:`Metadata`, with each topic's min.insync.replicas."""
 
     cluster_id: str
     brokers: tuple[Broker, ...]
@@ -172,3 +179,97 @@ class TopicMetadata:
         return tuple(
             (self.name, partition.id) for partition in self.partitions if partition.leader is not None
         )
+
+
+@dataclass(frozen=True, kw_only=True)
+class Metadata:
+    """The cluster's brokers and topics, as one broker has them. librdkafka gives only the first three."""
+
+    cluster_id: str
+    """Empty if the cluster has none."""
+    brokers: tuple[Broker, ...]
+    topics: Mapping[str, TopicMetadata]
+    ids: Mapping[str, UUID | None] = field(default_factory=dict)
+    """The id of each topic; None if it was not asked for, or the cluster has no topic ids."""
+    epochs: Mapping[PartitionId, int] = field(default_factory=dict)
+    """The leader epoch of each partition."""
+    unlisted_leaders: Mapping[PartitionId, int] = field(default_factory=dict)
+    """What the answer names as the leader, where that is none of `brokers`; mostly :data:`NO_BROKER`."""
+    failed: Collection[str] = frozenset()
+    """The topics with an error, such as those that were asked for and do not exist."""
+    controller_id: int = NO_BROKER
+    login: Credentials | Login | None = field(default=None, compare=False, repr=False)
+    """That of the `addresses`."""
+    unconfirmed: Collection[PartitionId] = frozenset()
+    """The partitions that may have a newer leader among the brokers that do not answer."""
+
+    @cached_property
+    def addresses(self) -> Mapping[int, Address]:
+        """The address of each broker, by its id."""
+        return {at.id: Address(host=at.host, port=at.port, login=self.login) for at in self.brokers}
+
+    @property
+    def down_brokers(self) -> list[int]:
+        """The brokers that have replicas but do not serve: Kafka leaves them out of `brokers`."""
+        partitions = (partition for topic in self.topics.values() for partition in topic.partitions)
+        assigned = {broker for partition in partitions for broker in partition.replicas}
+        return sorted(assigned - {broker.id for broker in self.brokers})
+
+    def partition(self, partition: PartitionId) -> PartitionMetadata | None:
+        """Return the leader and the replicas of a partition; None if it does not exist."""
+        name, number = partition
+        known = self.topics[name].partitions if name in self.topics else ()
+        return known[number] if number < len(known) else None
+
+    def leader(self, partition: PartitionId) -> int | None:
+        """Return the id of a partition's leader; None if it has none."""
+        known = self.partition(partition)
+        return known.leader if known else None
+
+    def by_leader(self, partitions: Iterable[PartitionId]) -> dict[Address, list[PartitionId]]:
+        """Group partitions by their leaders; those without one are left out."""
+        groups: dict[Address, list[PartitionId]] = {}
+        for partition in partitions:
+            if (leader := self.leader(partition)) is not None:
+                groups.setdefault(self.addresses[leader], []).append(partition)
+        return groups
+
+
+@dataclass(frozen=True, kw_only=True)
+class Member:
+    """A member of a consumer group and its assigned partitions."""
+
+    id: str
+    client_id: str
+    host: str
+    assigned: tuple[PartitionId, ...]
+
+
+CONSUMER = "consumer"
+SHARE = "share"
+
+
+@dataclass(frozen=True, kw_only=True)
+class ShareStart:
+    """Where a share group goes on in a partition."""
+
+    offset: int | None
+    """All messages before it are finished. None until the group has acknowledged one.
+
+    Kafka stores it before it applies an acknowledgement, so it trails by the last acknowledged messages.
+    """
+    lag: int | None
+    """Kafka's count of the unfinished messages from there on; None before Kafka 4.2."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Group:
+    """A consumer group; `coordinator` is a broker id."""
+
+    id: str
+    state: str
+    assignor: str = ""
+    coordinator: int | None = None
+    members: tuple[Member, ...] = ()
+    kind: str = CONSUMER
+    """``consumer``, ``share`` or ``streams``. Members are read only for ``consumer`` groups."""

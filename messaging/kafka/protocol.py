@@ -1,8 +1,8 @@
 """Sends single requests to one Kafka node.
 
 confluent-kafka chooses a broker by itself, and has no API for quorums, reassignments, log sizes and features;
-a rolling restart must ask a certain node. The requests are made of kafka-python's message classes, and listed
-in :mod:`messaging.kafka.cluster`. Each connection asks the node which versions it offers, and keeps to them.
+a rolling restart must ask a certain node. The requests are made of kafka-python's message classes.
+Each connection asks the node which versions it offers, and keeps to them.
 """
 
 import importlib
@@ -18,7 +18,7 @@ from typing import Any
 
 from messaging.errors import MessagingError
 from messaging.kafka import versions
-from messaging.security.credentials import Account, Credentials, Login, NoCredentialsError
+from messaging.security.credentials import Account, Credentials, Login, NoCredentialsError, PasswordAccount
 from messaging.security.oauth import TokenError, TokenRefusedError, tokens_of
 from messaging.security.oauth_logins import OAuthAccount
 from messaging.security.tls import distrust
@@ -73,18 +73,44 @@ class Address:
         return f"{self.host}:{self.port}"
 
 
+@dataclass(frozen=True, slots=True)
+class Node:
+    """A node, and the way on which requests reach it."""
+
+    address: Address
+    ask: Callable[[Any, Any], Any]
+    """Takes a request of kafka-python's and the class of its response; raises a :class:`NodeError`."""
+
+    @staticmethod
+    def at(address: Address, timeout: float = ANSWER_SECONDS) -> "Node":
+        """Return a node that gets a new connection for each request."""
+        return Node(address, partial(ask, address, timeout=timeout))
+
+
+@dataclass(frozen=True, slots=True)
+class Reply[Value]:
+    """A node's answer about one thing. The `value` may be incomplete after an error."""
+
+    value: Value
+    code: int = 0
+    """Kafka's error code; 0 without an error."""
+    message: str | None = None
+
+    @property
+    def reason(self) -> str:
+        """The node's words for the error, or else its name."""
+        return self.message or error_name(self.code)
+
+    def checked(self, address: Address, problem: str) -> Value:
+        """Return the value; after an error, raise a :class:`NodeError` that says "address problem"."""
+        if self.code:
+            raise NodeError(f"{address} {problem}: {self.reason}")
+        return self.value
+
+
 def import_library() -> None:
     """Import kafka-python, all at once: threads that each import a part of it can deadlock."""
     importlib.import_module("kafka")
-
-
-def call(address: Address, name: str, *, timeout: float = ANSWER_SECONDS, **fields: Any) -> Any:
-    """Send the request that kafka-python calls `name`, and return the response. `fields` has ``version``."""
-    import_library()  # here, because many programs need none of it
-    from kafka.protocol import admin, metadata
-
-    classes = {**vars(admin), **vars(metadata)}
-    return ask(address, classes[f"{name}Request"](**fields), classes[f"{name}Response"], timeout=timeout)
 
 
 def ask(address: Address, request: Any, response: Any, *, timeout: float = ANSWER_SECONDS) -> Any:
@@ -165,6 +191,11 @@ class NodeConnection:
                 self._log_in(login.account)
             self._opened = opened.pop_all()
 
+    @property
+    def node(self) -> Node:
+        """The node, for requests on this connection."""
+        return Node(self._address, self.ask)
+
     def close(self) -> None:
         """Close the connection."""
         self._opened.close()
@@ -219,7 +250,7 @@ class NodeConnection:
             advice = f"set sasl.mechanism to {offered}" if offered else "leave out the settings of sasl"
             raise AccessError(f"{self._address} does not support the mechanism {mechanism}: {advice}")
         try:
-            exchange = get_sasl_mechanism(mechanism)(sasl_mechanism=mechanism, **account.kafka_python())
+            exchange = get_sasl_mechanism(mechanism)(sasl_mechanism=mechanism, **_sasl_settings(account))
         except TokenRefusedError as error:
             raise AccessError(str(error)) from None
         except TokenError as error:
@@ -265,6 +296,20 @@ class NodeConnection:
             kind = NotListeningError if isinstance(error, ConnectionRefusedError) else NodeError
             kind = SlowError if self._is_connected and isinstance(error, TimeoutError) else kind
             raise kind(f"{self._address} does not answer: {error.strerror or error}") from None
+
+
+def _sasl_settings(account: Account) -> dict[str, Any]:
+    """Return an account for kafka-python's classes of SASL; raises a TokenError."""
+    from kafka.net.sasl.oauth import AbstractTokenProvider
+
+    if isinstance(account, PasswordAccount):
+        return {"sasl_plain_username": account.user, "sasl_plain_password": account.password}
+    if isinstance(account, OAuthAccount):
+        token = tokens_of(account.grant).get()
+        methods = {"token": lambda _: token.text, "extensions": lambda _: account.extensions}
+    else:
+        methods = {"token": lambda _: account.token()[0]}
+    return {"sasl_oauth_token_provider": type("Provider", (AbstractTokenProvider,), methods)()}
 
 
 def _refused_handshake(address: Address, error: ssl.SSLError) -> NodeError:

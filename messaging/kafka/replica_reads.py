@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
 
-from messaging.kafka import segments
-from messaging.kafka.protocol import Address, NodeConnection, NodeError, error_name, import_library
+from messaging.kafka import logs, segments
+from messaging.kafka.protocol import Address, NodeConnection, import_library
 
 Key = tuple[str, int]
 Position = tuple[Key, int]
@@ -12,10 +12,6 @@ Position = tuple[Key, int]
 
 _CORRUPT = (-1, 2)
 """Kafka's errors for a read that begins in the middle of a batch."""
-_BY_NAME = 12
-"""The last version of Fetch that names topics."""
-_EARLIEST = -2
-_LATEST = -1
 _SPREAD = 8
 _MOST_TRIES = 24
 
@@ -23,23 +19,12 @@ _MOST_TRIES = 24
 def ends(leader: Address, partition: Key) -> range:
     """Returns the offsets that consumers can read."""
     import_library()
-    from kafka.protocol.consumer import ListOffsetsRequest, ListOffsetsResponse
-
     topic, number = partition
-    kind = ListOffsetsRequest.ListOffsetsTopic
     offsets = []
     with closing(NodeConnection(leader)) as connection:
-        for moment in (_EARLIEST, _LATEST):
-            asked = [kind.ListOffsetsPartition(partition_index=number, timestamp=moment)]
-            request = ListOffsetsRequest(
-                replica_id=-1, isolation_level=0, topics=[kind(name=topic, partitions=asked)], version=5
-            )
-            answer = connection.ask(request, ListOffsetsResponse).topics[0].partitions[0]
-            if answer.error_code:
-                raise NodeError(
-                    f"{leader} has no offsets of {topic}-{number}: {error_name(answer.error_code)}"
-                )
-            offsets.append(answer.offset)
+        for moment in (logs.EARLIEST, logs.LATEST):
+            answer = logs.list_offsets(connection.node, [partition], moment)[partition]
+            offsets.append(answer.checked(leader, f"has no offsets of {topic}-{number}"))
     return range(*offsets)
 
 
@@ -100,25 +85,12 @@ def _fetch(
     connection: NodeConnection, partition: Key, offset: int, most: int = 1
 ) -> tuple[bytes | None, int]:
     """Returns at least the batch at an offset, and the high watermark; None if the broker does not say."""
-    from kafka.protocol.consumer import FetchRequest, FetchResponse
-
-    topic, number = partition
-    kind = FetchRequest.FetchTopic
-    asked = [kind.FetchPartition(partition=number, fetch_offset=offset, partition_max_bytes=most)]
-    request = FetchRequest(
-        max_wait_ms=0,
-        min_bytes=1,
-        max_bytes=most,
-        isolation_level=0,
-        topics=[kind(topic=topic, partitions=asked)],
-        version=_BY_NAME,
+    answer = logs.fetch(
+        connection.node, {partition: logs.FetchPosition(offset)}, most=most, most_of_each=most
     )
-    # A throttled answer has no partitions.
-    for answer in (
-        part for each in connection.ask(request, FetchResponse).responses for part in each.partitions
-    ):
-        if answer.error_code in _CORRUPT:
-            return b"", answer.high_watermark
-        if not answer.error_code and answer.preferred_read_replica < 0 and offset < answer.high_watermark:
-            return bytes(answer.records or b""), answer.high_watermark
+    for piece in answer.pieces.values():
+        if piece.code in _CORRUPT:
+            return b"", piece.high
+        if not piece.code and not piece.is_redirected and offset < piece.high:
+            return piece.records, piece.high
     return None, offset

@@ -7,21 +7,23 @@ from dataclasses import dataclass, field
 from mmap import mmap
 from typing import NamedTuple
 
-from crc32c import crc32c
+from messaging.kafka.batch_header import (
+    CHECKED_FROM,
+    CHECKSUM_AT,
+    MAGIC,
+    MAGIC_AT,
+    SIZE,
+    START,
+    UNCOUNTED,
+    WHOLE,
+    checksum_of,
+    end_of,
+    sealed,
+)
 
-_HEAD = struct.Struct(">qiibI2xi")
-"""Base offset, length, leader epoch, magic, checksum and last offset delta."""
-_BEFORE_LENGTH = 12
-_BEFORE_CHECKSUM = 17
-_BEFORE_CHECKED = 21
-_LEAST_BYTES = 61
 _MOST_BYTES = 1 << 28
-_MAGIC = 2
-_BEFORE_MAGIC = 16
 _FROM_MAGIC = re.compile(rb"\x02(?=.{4}\x00[\x00-\x7f])", re.DOTALL)
 """What a header has from its magic byte to its attributes."""
-_WITHOUT_RECORDS = struct.Struct(">hiqqqhii")
-"""Attributes, last offset delta, two timestamps, producer id and epoch, sequence, and number of records."""
 
 Segment = bytes | mmap
 
@@ -65,12 +67,12 @@ def scan(chunks: Iterable[bytes], first: int, positions: Collection[int] = (), c
     for chunk in chunks:
         data += chunk
         at = 0
-        while len(data) - at >= _HEAD.size:
-            base, length, _, magic, checksum, last_delta = _HEAD.unpack_from(data, at)
-            size = _BEFORE_LENGTH + length
+        while len(data) - at >= START.size:
+            base, length, _, magic, checksum, _, last_delta = START.unpack_from(data, at)
+            size = UNCOUNTED + length
             position = passed + at
             # The checksum covers none of these three.
-            if magic != _MAGIC or not _LEAST_BYTES <= size <= _MOST_BYTES or base < result.end:
+            if magic != MAGIC or not SIZE <= size <= _MOST_BYTES or base < result.end:
                 result.suspects.append((position, result.end))
                 if moved:
                     result.suspects.append((moved[0], moved[1].start))
@@ -83,7 +85,7 @@ def scan(chunks: Iterable[bytes], first: int, positions: Collection[int] = (), c
                 result.starts[position] = base
             due = range(result.end, result.end + last_delta + 1)
             moved = (position, due) if base > due.start and not follows_damage else None
-            follows_damage = crc32c(data[at + _BEFORE_CHECKED : at + size]) != checksum
+            follows_damage = checksum_of(data, at, at + size) != checksum
             if follows_damage:
                 result.damaged.append(range(base, base + 1 + min(max(last_delta, 0), size)))
                 result.suspects.append((position, base))
@@ -107,7 +109,7 @@ def scan(chunks: Iterable[bytes], first: int, positions: Collection[int] = (), c
 
 def intact_batch(records: bytes) -> bytes:
     """Returns the first batch of a part of a log; nothing if that is damaged or cut."""
-    batch = records[: _BEFORE_LENGTH + _HEAD.unpack_from(records)[1]] if len(records) >= _HEAD.size else b""
+    batch = records[: end_of(records, 0)] if len(records) >= START.size else b""
     result = scan([batch], 0)
     return b"" if result.damaged or result.is_cut else batch
 
@@ -124,52 +126,50 @@ def intact_batches(segment: Segment) -> Iterator[Batch]:
 
 
 def _batch_at(segment: Segment, position: int) -> Batch | None:
-    if position + _LEAST_BYTES > len(segment):
+    if position + SIZE > len(segment):
         return None
-    base, length, epoch, magic, checksum, last_delta = _HEAD.unpack_from(segment, position)
-    end = position + _BEFORE_LENGTH + length
-    if magic != _MAGIC or not position + _LEAST_BYTES <= end <= min(len(segment), position + _MOST_BYTES):
+    base, length, epoch, magic, checksum, _, last_delta = START.unpack_from(segment, position)
+    end = position + UNCOUNTED + length
+    if magic != MAGIC or not position + SIZE <= end <= min(len(segment), position + _MOST_BYTES):
         return None
-    if crc32c(segment[position + _BEFORE_CHECKED : end]) != checksum:
+    if checksum_of(segment, position, end) != checksum:
         return None
     return Batch(position, end, range(base, base + last_delta + 1), epoch)
 
 
 def _batch_behind(segment: Segment, damaged: int) -> Batch | None:
     """Returns the next intact batch. The damaged one's length comes first: a value can hold a batch, too."""
-    length = int.from_bytes(segment[damaged + 8 : damaged + _BEFORE_LENGTH])
-    if batch := _batch_at(segment, damaged + _BEFORE_LENGTH + length):
+    if batch := _batch_at(segment, end_of(segment, damaged)):
         return batch
-    headers = _FROM_MAGIC.finditer(segment, damaged + 1 + _BEFORE_MAGIC)
-    return next(filter(None, (_batch_at(segment, at.start() - _BEFORE_MAGIC) for at in headers)), None)
+    headers = _FROM_MAGIC.finditer(segment, damaged + 1 + MAGIC_AT)
+    return next(filter(None, (_batch_at(segment, at.start() - MAGIC_AT) for at in headers)), None)
 
 
 def with_new_header(stored: bytes, offset: int) -> bytes:
     """Returns stored bytes as one batch that begins at an offset; nothing if they fail its checksum."""
-    if len(stored) < _LEAST_BYTES:
+    if len(stored) < SIZE:
         return b""
-    epoch = _HEAD.unpack_from(stored)[2]
-    start = struct.pack(">qiib", offset, len(stored) - _BEFORE_LENGTH, epoch, _MAGIC)
-    return intact_batch(start + stored[_BEFORE_CHECKSUM:])
+    epoch = START.unpack_from(stored)[2]
+    start = struct.pack(">qiib", offset, len(stored) - UNCOUNTED, epoch, MAGIC)
+    return intact_batch(start + stored[CHECKSUM_AT:])
 
 
 def claimed_count(stored: bytes) -> int:
     """Returns how many offsets the header of a damaged batch claims; 1 if it cannot have so many."""
-    last_delta = _HEAD.unpack_from(stored)[-1] if len(stored) >= _HEAD.size else 0
+    last_delta = START.unpack_from(stored)[-1] if len(stored) >= START.size else 0
     return last_delta + 1 if 0 <= last_delta < len(stored) else 1
 
 
 def empty_batch(offsets: range, epoch: int) -> bytes:
     """Returns a batch without records that takes up these offsets, as compaction leaves one."""
-    content = _WITHOUT_RECORDS.pack(0, len(offsets) - 1, -1, -1, -1, -1, -1, 0)
-    start = (offsets.start, _LEAST_BYTES - _BEFORE_LENGTH, epoch, _MAGIC, crc32c(content))
-    return struct.pack(">qiibI", *start) + content
+    fields = (offsets.start, 0, epoch, MAGIC, 0, 0, len(offsets) - 1, -1, -1, -1, -1, -1, 0)
+    return sealed(bytearray(WHOLE.pack(*fields)))
 
 
 def is_original(copy: bytes, stored: bytes) -> bool:
     """Returns whether stored bytes are that batch after a change: its checksum or its content is left."""
-    checksum = slice(_BEFORE_CHECKSUM, _BEFORE_CHECKED)
-    is_same = copy[checksum] == stored[checksum] or copy[_BEFORE_CHECKED:] == stored[_BEFORE_CHECKED:]
+    checksum = slice(CHECKSUM_AT, CHECKED_FROM)
+    is_same = copy[checksum] == stored[checksum] or copy[CHECKED_FROM:] == stored[CHECKED_FROM:]
     return is_same and len(copy) == len(stored) and copy != stored
 
 

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import Any
 
-from messaging.kafka import replica_reads
-from messaging.kafka.protocol import Address, NodeError, call
+from messaging.kafka import metadata, replica_reads
+from messaging.kafka.model import PartitionMetadata
+from messaging.kafka.protocol import Address, Node, NodeError
 
 _PATIENCE = 15.0
 """Seconds for each answer: a busy broker must not make an empty topic count as one with messages."""
@@ -16,27 +16,23 @@ def topics_with_messages(address: Address, topics: Iterable[str]) -> list[str]:
     if not (names := sorted(topics)):
         return []
     try:
-        fields: dict[str, Any] = {"topics": names, "allow_auto_topic_creation": False, "version": 7}
-        answer = call(replace(address, patience=_PATIENCE), "Metadata", **fields)
+        answer = metadata.read(Node.at(replace(address, patience=_PATIENCE)), names)
     except NodeError:
         return names
-    brokers = {
-        broker.node_id: Address(host=broker.host, port=broker.port, login=address.login, patience=_PATIENCE)
-        for broker in answer.brokers
-    }
+    brokers = {broker: replace(at, patience=_PATIENCE) for broker, at in answer.addresses.items()}
 
-    def is_empty(topic: str, partition: Any) -> bool:
-        if not (leader := brokers.get(partition.leader_id)):
+    def is_empty(topic: str, partition: PartitionMetadata) -> bool:
+        if partition.leader is None or partition.leader not in brokers:
             return False
         try:
-            return not replica_reads.ends(leader, (topic, partition.partition_index))
+            return not replica_reads.ends(brokers[partition.leader], (topic, partition.id))
         except NodeError:
-            del brokers[partition.leader_id]  # its other partitions would wait as long
+            del brokers[partition.leader]  # its other partitions would wait as long
             return False
 
     empty = {
-        topic.name
-        for topic in answer.topics
-        if not topic.error_code and all(is_empty(topic.name, partition) for partition in topic.partitions)
+        name
+        for name, topic in answer.topics.items()
+        if name not in answer.failed and all(is_empty(name, partition) for partition in topic.partitions)
     }
     return [name for name in names if name not in empty]

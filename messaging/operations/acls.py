@@ -7,8 +7,8 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Any
 
-from messaging.admin.acls import Acl
 from messaging.conventions import tokens
+from messaging.kafka.access import Acl
 from messaging.security.own_users import ANCHOR
 from messaging.stack.platforms import Resources
 

@@ -9,11 +9,11 @@ from messaging.admin import groups, lookup
 from messaging.admin.alter.groups import IDLE
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import CONSUMER, SHARE, Offsets
+from messaging.admin.model import Offsets
 from messaging.admin.positions import Position, position
 from messaging.admin.topics import matches_pattern
 from messaging.errors import CommandError
-from messaging.kafka.model import PartitionId
+from messaging.kafka.model import CONSUMER, SHARE, PartitionId
 from messaging.texts.text import short_list
 
 log = logging.getLogger(__name__)

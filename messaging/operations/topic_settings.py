@@ -7,7 +7,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.backup.restore.retention import of_brokers
 from messaging.kafka import cluster as nodes
-from messaging.kafka import wanted_topics
+from messaging.kafka import configs, wanted_topics
 from messaging.kafka.protocol import Address, first_answer
 from messaging.kafka.wanted_topics import Size, WantedTopic
 from messaging.report import retention
@@ -33,7 +33,7 @@ def plan_change(cluster: KafkaReader, topic: str, changes: Mapping[str, str | No
         return TopicChange(settings=changes)
 
     def read(broker: Address) -> tuple[dict[str, str], dict[str, str]]:
-        own = nodes.configuration(broker, nodes.TOPIC, [topic], keys=_READ, dynamic=True)
+        own = nodes.configuration(broker, configs.TOPIC, [topic], keys=_READ, dynamic=True)
         return own.get(topic, {}), wanted_topics.defaults(broker, [topic], _READ).get(topic, {})
 
     own, defaults = first_answer(cluster.addresses(deadline()), read)

@@ -117,8 +117,8 @@ def refuse_untrimmable(cluster: KafkaReader, name: str, arguments: str) -> None:
 
 def _count(cluster: KafkaReader, marks: Mapping[PartitionId, Watermarks]) -> int | None:
     """Count the messages that a consumer gets; None if they cannot be read."""
-    from messaging.backup.log import batches  # loads kafka-python
     from messaging.backup.log.reader import LogReader
+    from messaging.kafka import batches  # loads kafka-python
 
     count = 0
     with closing(LogReader(cluster, throttled_seconds=15)) as reader:

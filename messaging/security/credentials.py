@@ -54,10 +54,6 @@ class PasswordAccount:
         """For confluent-kafka."""
         return {"sasl.mechanism": self.mechanism, "sasl.username": self.user, "sasl.password": self.password}
 
-    def kafka_python(self) -> dict[str, Any]:
-        """For kafka-python's classes of SASL."""
-        return {"sasl_plain_username": self.user, "sasl_plain_password": self.password}
-
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TokenAccount:
@@ -71,13 +67,6 @@ class TokenAccount:
     def librdkafka(self) -> dict[str, Any]:
         """For confluent-kafka."""
         return {"sasl.mechanism": self.mechanism, "oauth_cb": lambda _: self.token()}
-
-    def kafka_python(self) -> dict[str, Any]:
-        """For kafka-python's classes of SASL."""
-        from kafka.net.sasl.oauth import AbstractTokenProvider
-
-        provider = type("Provider", (AbstractTokenProvider,), {"token": lambda _: self.token()[0]})
-        return {"sasl_oauth_token_provider": provider()}
 
 
 Account = PasswordAccount | TokenAccount | OAuthAccount

@@ -51,14 +51,6 @@ class OAuthAccount:
         """For confluent-kafka."""
         return {"sasl.mechanism": MECHANISM, "oauth_cb": TokenCallback(self)}
 
-    def kafka_python(self) -> dict[str, Any]:
-        """For kafka-python's classes of SASL; raises a TokenError."""
-        from kafka.net.sasl.oauth import AbstractTokenProvider
-
-        token = tokens_of(self.grant).get()
-        methods = {"token": lambda _: token.text, "extensions": lambda _: self.extensions}
-        return {"sasl_oauth_token_provider": type("Provider", (AbstractTokenProvider,), methods)()}
-
     def refusal(self, server: str) -> str:
         """The message for a broker that refuses its token."""
         token = tokens_of(self.grant).last

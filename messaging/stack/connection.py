@@ -15,9 +15,9 @@ from confluent_kafka.admin import AdminClient
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import Metadata
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.errors import CommandError
+from messaging.kafka.model import Metadata
 from messaging.kafka.protocol import AccessError, Address, NodeError, NoTokenError, first_accessible
 from messaging.security.credentials import Credentials, Login
 from messaging.stack.project import StackFiles

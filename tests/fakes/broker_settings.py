@@ -1,6 +1,6 @@
 """Fake brokers that apply and record changes of their dynamic settings."""
 
-from messaging.kafka import cluster
+from messaging.kafka import configs
 from messaging.kafka.model import View
 from messaging.kafka.protocol import NodeError
 
@@ -42,7 +42,7 @@ class Brokers:
         self.timeouts.append(timeout)
         if address.port in self.silent:
             raise NodeError(f"{address} does not answer")
-        if kind == cluster.TOPIC:
+        if kind == configs.TOPIC:
             minima = {name: self.minima.get(name) for name in names}
             return {name: {"min.insync.replicas": own} if own else {} for name, own in minima.items()}
         settings = (

@@ -4,11 +4,11 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 
-from messaging.admin.model import Group, Metadata, Record, Watermarks
+from messaging.admin.model import Record, Watermarks
 from messaging.admin.scan import LateError
 from messaging.admin.timed_reads import ReadError
 from messaging.kafka import progress_note
-from messaging.kafka.model import PartitionMetadata, TopicMetadata
+from messaging.kafka.model import Group, Metadata, PartitionMetadata, TopicMetadata
 
 
 @dataclass

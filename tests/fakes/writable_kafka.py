@@ -10,11 +10,11 @@ from types import SimpleNamespace
 from confluent_kafka import KafkaError, KafkaException
 
 from messaging.admin.alter import groups, topics
-from messaging.admin.model import ConfigEntry, Group, Watermarks
+from messaging.admin.model import ConfigEntry, Watermarks
 from messaging.backup import contents
-from messaging.backup.log import batches
 from messaging.backup.restore import target
-from messaging.kafka import cluster
+from messaging.kafka import batches, cluster
+from messaging.kafka.model import Group
 from tests.fakes.kafka_reader import FakeKafka
 from tests.support.stores import batch
 

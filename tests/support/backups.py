@@ -18,6 +18,7 @@ from messaging.backup.restore.job import RestoreJob
 from messaging.backup.restore.restoring import Restore
 from messaging.backup.restore.source import of_archive
 from messaging.kafka import cluster as nodes
+from messaging.kafka import configs
 from messaging.registry.client import RegistryClient
 from tests.support import harness, site_images
 
@@ -92,7 +93,7 @@ class Kafka:
 
     def settings(self, topic):
         (broker, *_) = self.cluster.addresses(Deadline(20))
-        return nodes.configuration(broker, nodes.TOPIC, [topic], dynamic=True, timeout=20)[topic]
+        return nodes.configuration(broker, configs.TOPIC, [topic], dynamic=True, timeout=20)[topic]
 
     def back_up(self, *topics, registry=None, **options):
         file = self.folder / f"{uuid.uuid4().hex}.backup"

@@ -13,7 +13,7 @@ from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, OffsetSpec
 
 from messaging.conventions.naming import THROTTLES
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import Address
 from messaging.registry.client import RegistryClient
 from messaging.streams import age_limit
@@ -131,7 +131,7 @@ class _Story:
 
     def observe(self):
         """The own settings, size and subjects of each topic."""
-        state = cluster.configuration(self.address, cluster.TOPIC, self.topics, dynamic=True)
+        state = cluster.configuration(self.address, configs.TOPIC, self.topics, dynamic=True)
         present = self.admin.list_topics(timeout=30).topics
         with closing(RegistryClient(self.url)) as registry:
             subjects = registry.subjects()
@@ -196,7 +196,7 @@ class _Story:
             lambda: all(
                 settings.get(throttle) == "0:1"
                 for settings in cluster.configuration(
-                    self.address, cluster.TOPIC, names, dynamic=True
+                    self.address, configs.TOPIC, names, dynamic=True
                 ).values()
                 for throttle in THROTTLES
             ),

@@ -10,10 +10,10 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
-from messaging.backup.log import batches
 from messaging.backup.log.reader import watermarks
 from messaging.backup.rounds.rounds import Rounds
 from messaging.backup.store import Location, Store, verify
+from messaging.kafka import batches
 from tests.support import harness
 
 

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.backup.log import batches
 from messaging.backup.store import Gap, Point, Span, layout
+from messaging.kafka import batches
 
 MINUTE = 60_000
 

@@ -15,6 +15,7 @@ from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.conventions.naming import SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
+from messaging.kafka import configs
 from messaging.kafka.protocol import Address, NodeError, first_answer
 from messaging.waiting import until
 
@@ -65,7 +66,7 @@ def _saved(cluster: KafkaReader, topic: str, name: str) -> str | None:
 
 def _set(cluster: KafkaReader, topic: str, name: str, value: str | None) -> None:
     brokers = cluster.addresses(Deadline(SECONDS))
-    first_answer(brokers, lambda broker: nodes.configure(broker, nodes.TOPIC, {topic: {name: value}}))
+    first_answer(brokers, lambda broker: nodes.configure(broker, configs.TOPIC, {topic: {name: value}}))
     if not until(lambda: _is_known(cluster, topic, name, value), seconds=SECONDS, pause=0.1):
         raise MessagingError(f"not all brokers know the new {name} of {topic} yet. Run the command again")
 
@@ -82,7 +83,9 @@ def _is_known(cluster: KafkaReader, topic: str, name: str, value: str | None) ->
     for broker in metadata.brokers:
         address = Address(host=broker.host, port=broker.port, login=cluster.login)
         with suppress(NodeError):
-            settings = nodes.configuration(address, nodes.TOPIC, [topic], keys=[name], dynamic=value is None)
+            settings = nodes.configuration(
+                address, configs.TOPIC, [topic], keys=[name], dynamic=value is None
+            )
             if settings.get(topic, {}).get(name) != value:
                 return False
             waiting.discard(broker.id)

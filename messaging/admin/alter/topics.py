@@ -15,8 +15,8 @@ from confluent_kafka.admin import (
 
 from messaging.admin.alter.results import SECONDS, answer, report_delay
 from messaging.admin.cluster import error_text
-from messaging.admin.model import Metadata, Offsets
-from messaging.kafka.model import TopicMetadata
+from messaging.admin.model import Offsets
+from messaging.kafka.model import Metadata, TopicMetadata
 
 REFUSALS = (
     KafkaError.POLICY_VIOLATION,

@@ -11,11 +11,12 @@ from contextlib import suppress
 
 from confluent_kafka import admin as kafka
 
-from messaging.admin.acls import Acl, read_acls
+from messaging.admin.acls import read_acls
 from messaging.admin.alter.results import SECONDS, answer
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.errors import MessagingError
+from messaging.kafka.access import Acl
 from messaging.kafka.protocol import NodeError
 from messaging.waiting import until
 

@@ -5,13 +5,12 @@ from contextlib import closing
 from typing import Any
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.model import Metadata
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.log.brokers import Ends
 from messaging.backup.log.reader import LogReader
 from messaging.backup.log.views import UNCONFIRMED
 from messaging.errors import MessagingError
-from messaging.kafka.model import PartitionId
+from messaging.kafka.model import Metadata, PartitionId
 from messaging.texts.text import short_list
 from messaging.waiting import until
 

@@ -3,8 +3,8 @@
 A member's own checksum says only that it is as it was written, and earlier releases saved damaged batches.
 """
 
-from messaging.backup.log import damage
-from messaging.backup.log.damage import DamagedRange, Scan
+from messaging.kafka import damage
+from messaging.kafka.damage import DamagedRange, Scan
 
 
 def offsets(name: str) -> tuple[int, int]:

@@ -10,10 +10,10 @@ from typing import Any
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.archive.archive import RECORDS, ArchiveWriter
-from messaging.backup.log import batches
-from messaging.backup.log.damage import RUNBOOK
 from messaging.backup.log.reader import DamagedReplicaError, GoneError, LogReader, watermarks
 from messaging.errors import MessagingError
+from messaging.kafka import batches
+from messaging.kafka.damage import RUNBOOK
 from messaging.kafka.model import PartitionId
 
 log = logging.getLogger(__name__)

@@ -20,8 +20,8 @@ from messaging.backup.archive import ends, members
 from messaging.backup.archive import records as partitions
 from messaging.backup.archive.archive import RECORDS, ArchiveError, ArchiveReader, ArchiveWriter
 from messaging.backup.log.brokers import Ends
-from messaging.backup.log.damage import RUNBOOK
 from messaging.errors import CommandError, MessagingError
+from messaging.kafka.damage import RUNBOOK
 from messaging.kafka.model import PartitionId, TopicMetadata
 from messaging.registry.client import RegistryClient, UnreachableError
 from messaging.registry.transport import OUTAGE_SECONDS
@@ -167,7 +167,7 @@ def take(
     If no topics are `chosen`, it saves all, except those that begin with ``_`` and are not `declared`.
     """
     metadata = ends.current_metadata(cluster, chosen)
-    options = {"clusterId": metadata.cluster_id, "chosen": sorted(chosen), "records": records}
+    options = {"clusterId": metadata.cluster_id or None, "chosen": sorted(chosen), "records": records}
     description = writer.documents.get(PLATFORM)
     if description is not None and description["asked"] != options:
         raise MessagingError(

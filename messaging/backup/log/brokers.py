@@ -4,50 +4,44 @@ Nothing here waits for a partition that has no leader: it is left out of the ans
 the others.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Any, NamedTuple
-
-from kafka.protocol import admin, consumer
+from typing import NamedTuple
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.log import fetched as answers
 from messaging.backup.log import hidden, survey
-from messaging.backup.log.connections import Connections
 from messaging.backup.log.fetched import Fetched
-from messaging.backup.log.views import Layout
-from messaging.kafka.model import PartitionId
-from messaging.kafka.protocol import Address, NodeConnection, NodeError, error_name, first_answer
+from messaging.kafka import configs, groups, logs, metadata
+from messaging.kafka.connections import Connections
+from messaging.kafka.logs import FetchPosition
+from messaging.kafka.model import Metadata, PartitionId
+from messaging.kafka.protocol import (
+    Address,
+    Node,
+    NodeConnection,
+    NodeError,
+    SlowError,
+    error_name,
+    first_answer,
+)
 
 __all__ = [
     "BYTES",
-    "NO_EPOCH",
     "SECONDS",
     "Brokers",
     "Ends",
-    "FetchPosition",
     "Fetched",
-    "Layout",
     "TopicSettings",
 ]
 
 SECONDS = 10.0
 BYTES = 4 * 1024 * 1024
 """Limit of one response, and so of a piece; a larger batch still comes as a whole."""
-NO_EPOCH = -1
 _SURVEY_SECONDS = 4.0
 """How long a broker that hangs holds up the comparison of all views."""
 _FEWEST_BYTES = 1024
-_EARLIEST = -2
-_LATEST = -1
-_UNCOMMITTED = 0
-_COMMITTED = 1
-_BY_ID = 13
-"""The first version of Fetch that names topics by their ids."""
-_TOPIC, _OF_TOPIC = 2, 1
-"""Kafka's numbers for a topic as a resource, and as the source of a setting."""
 
 
 class Ends(NamedTuple):
@@ -59,14 +53,6 @@ class Ends(NamedTuple):
     high: int
     is_confirmed: bool = True
     """Whether the broker that gave them is known to be the leader still."""
-
-
-class FetchPosition(NamedTuple):
-    """Where to continue reading a partition."""
-
-    offset: int
-    epoch: int = NO_EPOCH
-    """The leader epoch of the batch before the offset. Kafka uses it to detect log truncation."""
 
 
 class TopicSettings(NamedTuple):
@@ -84,7 +70,9 @@ class Brokers:
         self.cluster = cluster
         self._seconds = seconds
         self._connections = Connections(seconds)
-        self._surveyed = Connections(min(seconds, _SURVEY_SECONDS), retries_slow=False)
+        self._surveyed = Connections(
+            min(seconds, _SURVEY_SECONDS), retries=lambda error: not isinstance(error, SlowError)
+        )
         self._bytes = BYTES
         self._next_bases: dict[PartitionId, int | None] = {}
         """The batch that each partition's last answer ended before."""
@@ -94,58 +82,55 @@ class Brokers:
         self._connections.close()
         self._surveyed.close()
 
-    def layout(self) -> Layout:
+    def layout(self) -> Metadata:
         """Return all topics that this client may see, as the broker with the newest metadata has them."""
         addresses = self.cluster.addresses(Deadline(self._seconds))
         unasked = list(addresses)
 
-        def view(broker: Address) -> tuple[Address, Layout]:
+        def view(broker: Address) -> tuple[Address, Metadata]:
             unasked.remove(broker)
             return broker, self.view(broker)
 
-        return survey.newest(self._surveyed.ask, *first_answer(addresses, view), unasked)
+        return survey.newest(self._surveyed.node, *first_answer(addresses, view), unasked)
 
-    def view(self, broker: Address) -> Layout:
+    def view(self, broker: Address) -> Metadata:
         """Return the same as one broker has it, which may be outdated."""
-        return survey.view(self.ask, broker)
+        return metadata.read_with_ids(self.node(broker))
 
-    def settings(self, layout: Layout, topics: Iterable[str]) -> dict[str, TopicSettings]:
+    def settings(self, layout: Metadata, topics: Iterable[str]) -> dict[str, TopicSettings]:
         """Return the settings of topics, without the topics that were deleted or may not be described."""
-        resources = [(_TOPIC, name, None) for name in topics]
-        if not resources:
+        if not (names := list(topics)):
             return {}
-        fields = {"resources": resources, "include_synonyms": False, "include_documentation": False}
-
-        def ask(broker: Address) -> Any:
-            request = admin.DescribeConfigsRequest(**fields, version=4)
-            return self.ask(broker, request, admin.DescribeConfigsResponse).results
-
+        described = first_answer(
+            layout.addresses.values(),
+            lambda broker: configs.describe(self.node(broker), configs.TOPIC, names),
+        )
         return {
-            topic.resource_name: TopicSettings(
-                own={entry.name: entry.value for entry in topic.configs if entry.config_source == _OF_TOPIC},
-                effective={entry.name: entry.value for entry in topic.configs},
+            name: TopicSettings(
+                own={entry.name: entry.value for entry in topic.value if entry.source == configs.OF_TOPIC},
+                effective={entry.name: entry.value for entry in topic.value},
             )
-            for topic in first_answer(layout.brokers.values(), ask)
-            if not topic.error_code
+            for name, topic in described.items()
+            if not topic.code
         }
 
-    def groups(self, layout: Layout) -> dict[str, str]:
+    def groups(self, layout: Metadata) -> dict[str, str]:
         """Return the groups of all brokers that answer, each with its kind."""
         kinds: dict[str, str] = {}
-        for broker in layout.brokers.values():
+        for broker in layout.addresses.values():
             with suppress(NodeError):
-                answer = self.ask(broker, admin.ListGroupsRequest(version=2), admin.ListGroupsResponse)
-                kinds |= {group.group_id: group.protocol_type for group in answer.groups}
+                listed = groups.listed(self.node(broker), with_states=False).value
+                kinds |= {group.id: group.protocol for group in listed}
         return kinds
 
-    def ends(self, layout: Layout, partitions: Iterable[PartitionId]) -> dict[PartitionId, Ends]:
+    def ends(self, layout: Metadata, partitions: Iterable[PartitionId]) -> dict[PartitionId, Ends]:
         """Return the offsets of the partitions whose leaders answer."""
         ends = {}
         for leader, led in layout.by_leader(partitions).items():
             with suppress(NodeError):
-                lows = self._offsets(leader, led, _EARLIEST, _UNCOMMITTED)
-                stables = self._offsets(leader, led, _LATEST, _COMMITTED)
-                highs = self._offsets(leader, led, _LATEST, _UNCOMMITTED)
+                lows = self._offsets(leader, led, logs.EARLIEST)
+                stables = self._offsets(leader, led, logs.LATEST, committed=True)
+                highs = self._offsets(leader, led, logs.LATEST)
                 for partition in lows.keys() & stables.keys() & highs.keys():
                     ends[partition] = Ends(
                         lows[partition],
@@ -157,7 +142,7 @@ class Brokers:
 
     def fetch(
         self,
-        layout: Layout,
+        layout: Metadata,
         leader: Address,
         positions: Mapping[PartitionId, FetchPosition],
         most: int = BYTES,
@@ -182,7 +167,7 @@ class Brokers:
         return fetched
 
     def _hidden_damage(
-        self, layout: Layout, leader: Address, partition: PartitionId, offset: int, answer: Fetched
+        self, layout: Metadata, leader: Address, partition: PartitionId, offset: int, answer: Fetched
     ) -> str:
         """Return why an answer that does not begin at `offset` is wrong; empty if it is right."""
 
@@ -197,7 +182,7 @@ class Brokers:
         if fault := hidden.by_neighbours(answer, offset, read, self._next_bases.get(partition)):
             return fault
         known = layout.partition(partition)
-        in_sync = {layout.brokers.get(number) for number in known.isr} if known else set()
+        in_sync = {layout.addresses.get(number) for number in known.isr} if known else set()
         followers = [broker for broker in in_sync if broker and broker != leader]
         if not followers or answer.stored[0].head.base_offset < offset:
             return ""
@@ -206,91 +191,38 @@ class Brokers:
         return hidden.by_replicas(answer, of_followers()) if is_whole else ""
 
     def _fetch(
-        self, layout: Layout, leader: Address, positions: Mapping[PartitionId, FetchPosition], most: int
+        self, layout: Metadata, leader: Address, positions: Mapping[PartitionId, FetchPosition], most: int
     ) -> dict[PartitionId, Fetched]:
-        kind = consumer.FetchRequest.FetchTopic
-        topics = [
-            kind(
-                topic=name,
-                topic_id=layout.ids[name],
-                partitions=[
-                    kind.FetchPartition(
-                        partition=number,
-                        fetch_offset=positions[name, number].offset,
-                        last_fetched_epoch=positions[name, number].epoch,
-                        partition_max_bytes=self._bytes,
-                    )
-                    for number in numbers
-                ],
-            )
-            for name, numbers in _by_topic(positions).items()
-        ]
-        has_ids = all(layout.ids[name] for name, _ in positions)
-        request = consumer.FetchRequest(
-            max_wait_ms=0,
-            min_bytes=1,
-            max_bytes=min(most, self._bytes),
-            isolation_level=_COMMITTED,
-            topics=topics,
-            version=_BY_ID if has_ids else _BY_ID - 1,
+        answer = logs.fetch(
+            self.node(leader),
+            positions,
+            most=min(most, self._bytes),
+            most_of_each=self._bytes,
+            committed=True,
+            ids=layout.ids,
         )
-        answer = self.ask(leader, request, consumer.FetchResponse)
-        if answer.error_code:
-            raise NodeError(f"{leader} does not return records: {error_name(answer.error_code)}")
+        if answer.code:
+            raise NodeError(f"{leader} does not return records: {error_name(answer.code)}")
         # Kafka drops a whole response that is above the quota, so a smaller one passes sooner.
-        wanted = self._bytes + self._bytes // 8 if answer.responses else self._bytes // 2
+        wanted = self._bytes + self._bytes // 8 if answer.pieces else self._bytes // 2
         self._bytes = max(_FEWEST_BYTES, min(wanted, BYTES))
-        if request.version >= _BY_ID:
-            names = {layout.ids[name]: name for name, _ in positions}
-            by_name = {names[topic.topic_id]: topic for topic in answer.responses}
-        else:  # the name may belong to another topic by now
+        if not answer.is_by_id:
             ids = self.view(leader).ids
-            by_name = {topic.topic: topic for topic in answer.responses}
-            if changed := [name for name in by_name if ids.get(name) != layout.ids[name]]:
+            names = dict.fromkeys(name for name, _ in answer.pieces)
+            if changed := [name for name in names if ids.get(name) != layout.ids[name]]:
                 raise NodeError(f"{', '.join(changed)}: deleted while it was read")
-        return {
-            (name, partition.partition_index): answers.of_answer(
-                partition, positions[name, partition.partition_index].offset
-            )
-            for name, topic in by_name.items()
-            for partition in topic.partitions
-        }
+        return {key: answers.of_answer(piece, positions[key].offset) for key, piece in answer.pieces.items()}
 
     def _offsets(
-        self, leader: Address, partitions: Iterable[PartitionId], timestamp: int, isolation: int
+        self, leader: Address, partitions: Iterable[PartitionId], timestamp: int, *, committed: bool = False
     ) -> dict[PartitionId, int]:
-        kind = consumer.ListOffsetsRequest.ListOffsetsTopic
-        topics = [
-            kind(
-                name=name,
-                partitions=[
-                    kind.ListOffsetsPartition(partition_index=number, timestamp=timestamp)
-                    for number in numbers
-                ],
-            )
-            for name, numbers in _by_topic(partitions).items()
-        ]
-        request = consumer.ListOffsetsRequest(
-            replica_id=-1, isolation_level=isolation, topics=topics, version=5
-        )
-        return {
-            (topic.name, partition.partition_index): partition.offset
-            for topic in self.ask(leader, request, consumer.ListOffsetsResponse).topics
-            for partition in topic.partitions
-            if not partition.error_code and partition.offset >= 0
-        }
+        offsets = logs.list_offsets(self.node(leader), partitions, timestamp, committed=committed)
+        return {key: offset.value for key, offset in offsets.items() if not offset.code and offset.value >= 0}
 
     def connection(self, broker: Address) -> NodeConnection | None:
         """Return the connection on which a broker last answered. A restart of the broker changes it."""
         return self._connections.get(broker)
 
-    def ask(self, broker: Address, request: Any, response: Any) -> Any:
-        """Return a broker's response. The request may reach it twice."""
-        return self._connections.ask(broker, request, response)
-
-
-def _by_topic(partitions: Iterable[PartitionId]) -> dict[str, list[int]]:
-    numbers = defaultdict(list)
-    for name, number in partitions:
-        numbers[name].append(number)
-    return numbers
+    def node(self, broker: Address) -> Node:
+        """Return a broker for requests, each of which may reach it twice."""
+        return self._connections.node(broker)

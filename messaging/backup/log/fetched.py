@@ -1,11 +1,11 @@
 """Reads a broker's answer to a fetch, and lets only intact batches through. Pure."""
 
 from dataclasses import dataclass, replace
-from typing import Any
 
-from messaging.backup.log import batches, damage
-from messaging.backup.log.batches import Batch
-from messaging.backup.log.damage import DamagedRange
+from messaging.kafka import batches, damage
+from messaging.kafka.batches import Batch
+from messaging.kafka.damage import DamagedRange
+from messaging.kafka.logs import LogPiece
 from messaging.kafka.protocol import error_name
 
 TEMPORARY = frozenset({3, 5, 6, 7, 9, 14, 15, 16, 19, 20, 56, 74, 75, 76, 78, 100, 103})
@@ -48,30 +48,29 @@ class Fetched:
         return replace(self, stored=(), next_base=None, damaged=DamagedRange(offset, None, reason))
 
 
-def of_answer(answer: Any, offset: int) -> Fetched:
+def of_answer(answer: LogPiece, offset: int) -> Fetched:
     """Return one partition's part of a Fetch response, for a request that began at `offset`."""
-    if answer.error_code == _OUT_OF_RANGE:
+    if answer.code == _OUT_OF_RANGE:
         return Fetched(is_out_of_range=True)
-    if answer.error_code in _UNREADABLE:
-        reason = f"the broker fails to read its log there, with the error {error_name(answer.error_code)}"
+    if answer.code in _UNREADABLE:
+        reason = f"the broker fails to read its log there, with the error {error_name(answer.code)}"
         return Fetched().damaged_at(offset, reason)
-    if answer.error_code:
-        return Fetched(error=error_name(answer.error_code), is_temporary=answer.error_code in TEMPORARY)
-    if answer.diverging_epoch and answer.diverging_epoch.end_offset >= 0:
+    if answer.code:
+        return Fetched(error=error_name(answer.code), is_temporary=answer.code in TEMPORARY)
+    if answer.has_diverged:
         return Fetched(has_diverged=True)
-    data = bytes(answer.records or b"")
-    if damage.has_old_format(data):
+    if damage.has_old_format(answer.records):
         return Fetched(
             error=f"offset {offset} has the message format of Kafka before 0.11, which is not read"
         )
-    scan = damage.of_response(data, offset)
+    scan = damage.of_response(answer.records, offset)
     damaged = next(iter(scan.damaged), None)
     stored = batches.split(scan.intact)
     fetched = Fetched(
         stored=tuple(each for each in stored if not damaged or each.head.next_offset <= damaged.first),
-        aborted=tuple((each.producer_id, each.first_offset) for each in answer.aborted_transactions or ()),
-        stable=answer.last_stable_offset,
-        low=answer.log_start_offset,
+        aborted=answer.aborted,
+        stable=answer.stable,
+        low=answer.low,
         damaged=damaged,
         next_base=scan.cut_off,
     )

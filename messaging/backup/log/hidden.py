@@ -6,8 +6,8 @@ wrong, it answers without an error, but begins at a later batch or in the next l
 
 from collections.abc import Callable, Iterable
 
-from messaging.backup.log import damage
 from messaging.backup.log.fetched import Fetched
+from messaging.kafka import damage
 
 SKIPS = "the broker skips messages that it has, so the length or the base offset of a batch is wrong"
 LACKS = "the broker skips messages that another replica has, and the topic is not compacted"

@@ -8,9 +8,10 @@ from messaging.admin import lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import ReadError
-from messaging.backup.log.brokers import Brokers, Ends, Fetched, FetchPosition, Layout
-from messaging.backup.log.damage import RUNBOOK, ReplicaDamage
-from messaging.kafka.model import PartitionId
+from messaging.backup.log.brokers import Brokers, Ends, Fetched
+from messaging.kafka.damage import RUNBOOK, ReplicaDamage
+from messaging.kafka.logs import FetchPosition
+from messaging.kafka.model import Metadata, PartitionId
 from messaging.kafka.protocol import CLIENT_ID, NodeError
 from messaging.waiting import until
 
@@ -51,7 +52,7 @@ class LogReader:
     def __init__(self, cluster: KafkaReader, throttled_seconds: float = THROTTLED_SECONDS) -> None:
         self._brokers = Brokers(cluster, ANSWER_SECONDS)
         self._throttled_seconds = throttled_seconds
-        self._layout: Layout | None = None
+        self._layout: Metadata | None = None
         self._leader: int | None = None
         """The broker that was read last."""
 
@@ -59,7 +60,7 @@ class LogReader:
         """Closes the connections."""
         self._brokers.close()
 
-    def layout(self) -> Layout:
+    def layout(self) -> Metadata:
         """Return the topics and leaders, as the broker with the newest metadata has them now."""
         self._layout = self._brokers.layout()
         return self._layout

@@ -2,23 +2,15 @@
 
 import logging
 from collections.abc import Callable
-from typing import Any
-
-from kafka.protocol.producer import (
-    InitProducerIdRequest,
-    InitProducerIdResponse,
-    ProduceRequest,
-    ProduceResponse,
-)
 
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline, ReadError
-from messaging.backup.log import batches
 from messaging.backup.log.brokers import Brokers
 from messaging.backup.log.fetched import TEMPORARY
 from messaging.backup.log.reader import ANSWER_SECONDS, RETRY_SECONDS
+from messaging.kafka import batches, logs
 from messaging.kafka.model import PartitionId
-from messaging.kafka.protocol import Address, NodeError, error_name
+from messaging.kafka.protocol import Address, NodeError, Reply, error_name
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
@@ -27,7 +19,6 @@ SEQUENCES = 1 << 31
 """After so many records, a producer's sequence numbers begin at 0 again."""
 OUT_OF_ORDER, TOO_LARGE, ABOVE_SEGMENT, WRONG_TIME, INVALID_RECORD = 45, 10, 18, 32, 87
 """Kafka's errors for a batch that a topic does not take."""
-_ALL = -1
 _NO_LEADER = 5
 _TOO_FEW_IN_SYNC = (19, 20)
 
@@ -56,41 +47,36 @@ class LogWriter:
 
         Kafka recognizes a batch that it already has by its producer and sequence number.
         """
-        records = [(partition[0], [(partition[1], batches.signed(data, producer, sequence % SEQUENCES))])]
+        batch = batches.signed(data, producer, sequence % SEQUENCES)
         timeout_ms = int(ANSWER_SECONDS * 1000)
-        request = ProduceRequest(acks=_ALL, timeout_ms=timeout_ms, topic_data=records, version=8)
 
-        def ask() -> tuple[Any, int]:
+        def ask() -> Reply[int]:
             if (leader := self._leader(*partition)) is None:
-                return None, _NO_LEADER
-            (answer,) = self._brokers.ask(leader, request, ProduceResponse).responses[0].partition_responses
-            return answer, answer.error_code
+                return Reply(-1, _NO_LEADER)
+            return logs.produce(self._brokers.node(leader), partition, batch, timeout_ms=timeout_ms)
 
-        return int(self._retry(f"{partition[0]}-{partition[1]}", ask).base_offset)
+        return self._retry(f"{partition[0]}-{partition[1]}", ask)
 
     def new_producer(self) -> int:
         """Return a new producer id."""
 
-        def ask() -> tuple[Any, int]:
-            broker = self._cluster.addresses(Deadline(ANSWER_SECONDS))[0]
-            request = InitProducerIdRequest(transactional_id=None, transaction_timeout_ms=60_000, version=1)
-            answer = self._brokers.ask(broker, request, InitProducerIdResponse)
-            return answer, answer.error_code
+        def ask() -> Reply[int]:
+            return logs.new_producer(self._brokers.node(self._cluster.addresses(Deadline(ANSWER_SECONDS))[0]))
 
-        return int(self._retry("a producer's id", ask).producer_id)
+        return self._retry("a producer's id", ask)
 
     @staticmethod
-    def _retry(what: str, ask: Callable[[], tuple[Any, int]]) -> Any:
-        """Return a response without an error. Temporary errors and broken connections are retried."""
+    def _retry(what: str, ask: Callable[[], Reply[int]]) -> int:
+        """Return an answer without an error. Temporary errors and broken connections are retried."""
 
-        def attempt() -> tuple[Any, str | None]:
+        def attempt() -> tuple[int, str | None]:
             try:
-                answer, code = ask()
+                reply = ask()
             except (NodeError, ReadError) as error:
-                return None, str(error)
-            if code and code not in TEMPORARY:
-                raise RefusedError(what, code)
-            return answer, error_name(code) if code else None
+                return -1, str(error)
+            if reply.code and reply.code not in TEMPORARY:
+                raise RefusedError(what, reply.code)
+            return reply.value, error_name(reply.code) if reply.code else None
 
         answer, problem = until(
             attempt,

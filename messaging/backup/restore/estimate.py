@@ -9,10 +9,10 @@ from itertools import accumulate
 from statistics import fmean
 from typing import NamedTuple
 
-from messaging.backup.log import batches
 from messaging.backup.restore.recent import Share
 from messaging.backup.store import DamagedError, Store
 from messaging.backup.store.layout import Piece
+from messaging.kafka import batches
 
 _SAMPLES = 6
 _JOINED_BYTES = 1024 * 1024

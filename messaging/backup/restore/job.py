@@ -13,7 +13,6 @@ from confluent_kafka.admin import AdminClient
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.backup import checkpoints, legacy
-from messaging.backup.log import batches
 from messaging.backup.restore import moving, retention
 from messaging.backup.restore.held_topics import Scope
 from messaging.backup.restore.needed_schemas import needed
@@ -27,6 +26,7 @@ from messaging.backup.restore.source import SavedTopic, Source, describe_damage
 from messaging.backup.restore.target import TargetTopic
 from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.errors import MessagingError
+from messaging.kafka import batches
 from messaging.kafka.model import has_internal_prefix
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
@@ -219,9 +219,7 @@ class RestoreJob:
     def _new_ids(self, name: str, side: int) -> Mapping[int, int]:
         """Map old schema ids to new ones, for the keys (0) or values (1) of a topic."""
         ids = self.schemas.ids if self.schemas else {}
-        is_same = are_of_one_platform(
-            self.source.cluster_id, self.cluster.metadata(deadline()).cluster_id or ""
-        )
+        is_same = are_of_one_platform(self.source.cluster_id, self.cluster.metadata(deadline()).cluster_id)
         keeps_ids = all(old == new for old, new in ids.items())
         if not self.schemas or (is_same and keeps_ids):
             return {}

@@ -12,17 +12,14 @@ from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from typing import IO, NamedTuple
 
-from kafka.partitioner.default import murmur2
-
-from messaging.backup.log import batches, raw_records
-from messaging.backup.log.raw_records import Content
 from messaging.backup.restore.source import Chunk, SavedLog, SavedTopic
+from messaging.kafka import batches, raw_records
+from messaging.kafka.partitioning import KEY_HASHES
+from messaging.kafka.raw_records import Content
 from messaging.messages.replay.ledger import Ledger
 
 Partitioner = Callable[[bytes], int]
 
-_HASHES: tuple[Callable[[bytes], int], ...] = (lambda key: murmur2(key) & 0x7FFFFFFF, zlib.crc32)
-"""murmur2, which Java's and the platform's clients use, and CRC32, which is librdkafka's default."""
 _SOURCE = "dlq.source.partition"
 _SAMPLE = 500
 _MOSTLY = 0.75
@@ -70,8 +67,10 @@ def plan(saved: SavedTopic, ids: Mapping[int, int], stream_partitions: int = 0) 
 
 
 def _partitioner(placed: Mapping[bytes, int], partitions: int) -> Partitioner | None:
-    hits = [sum(digest(key) % partitions == number for key, number in placed.items()) for digest in _HASHES]
-    digest = _HASHES[hits.index(max(hits))]
+    hits = [
+        sum(digest(key) % partitions == number for key, number in placed.items()) for digest in KEY_HASHES
+    ]
+    digest = KEY_HASHES[hits.index(max(hits))]
     return (
         lru_cache(1 << 16)(lambda key: digest(key) % partitions)
         if max(hits) >= _MOSTLY * len(placed)

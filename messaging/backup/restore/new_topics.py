@@ -11,8 +11,8 @@ from messaging.admin.alter import topics as alter
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import Metadata
 from messaging.errors import MessagingError
+from messaging.kafka.model import Metadata
 from messaging.texts.text import counted
 from messaging.waiting import until
 

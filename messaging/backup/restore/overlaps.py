@@ -6,8 +6,8 @@ from functools import partial
 
 from messaging.backup.checkpoints import RestoreCheckpoint
 from messaging.backup.log import writer
-from messaging.backup.log.batches import Batch
 from messaging.conventions.naming import RESTORE_GROUP
+from messaging.kafka.batches import Batch
 
 Range = tuple[int, int]
 """The first offset, and the one after the last."""

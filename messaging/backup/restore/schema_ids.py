@@ -14,9 +14,9 @@ from typing import Any
 
 from messaging import languages
 from messaging.backup import saved_schemas
-from messaging.backup.log import batches, raw_records
-from messaging.backup.log.batches import Batch
 from messaging.errors import SchemaError
+from messaging.kafka import batches, raw_records
+from messaging.kafka.batches import Batch
 from messaging.registry import wire
 from messaging.streams.dead_letters import stream_of
 

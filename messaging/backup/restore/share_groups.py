@@ -8,10 +8,10 @@ from collections.abc import Collection, Iterator
 from messaging.admin.alter import share_groups as alter
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
-from messaging.admin.model import SHARE
 from messaging.admin.timed_reads import attempt
 from messaging.backup import share_groups
 from messaging.backup.share_groups import DOCS, ShareGroups
+from messaging.kafka.model import SHARE
 
 
 class ShareGroupRestore:

@@ -14,10 +14,10 @@ from typing import Any
 from messaging.backup import share_groups
 from messaging.backup.archive import ends, members, records, snapshot
 from messaging.backup.archive.archive import RECORDS, ArchiveReader
-from messaging.backup.log import batches
-from messaging.backup.log.batches import Batch, UnreadableError
-from messaging.backup.log.damage import RUNBOOK
 from messaging.backup.share_groups import ShareGroups
+from messaging.kafka import batches
+from messaging.kafka.batches import Batch, UnreadableError
+from messaging.kafka.damage import RUNBOOK
 from messaging.kafka.model import PartitionId
 from messaging.messages.replay.ledger import Ledger
 from messaging.texts.text import counted

@@ -25,8 +25,7 @@ from messaging.admin.lookup import deadline
 from messaging.admin.model import Offsets
 from messaging.backup import checkpoints, replays, share_groups
 from messaging.backup.checkpoints import RestoreCheckpoint
-from messaging.backup.log import batches, writer
-from messaging.backup.log.batches import Batch
+from messaging.backup.log import writer
 from messaging.backup.log.reader import GoneError, LogReader, watermarks
 from messaging.backup.log.writer import LogWriter, RefusedError
 from messaging.backup.restore import overlaps, retention
@@ -36,6 +35,8 @@ from messaging.backup.restore.overlaps import Overlap
 from messaging.backup.restore.progress import Progress
 from messaging.backup.restore.source import CUT, SavedLog, SavedTopic
 from messaging.errors import MessagingError
+from messaging.kafka import batches
+from messaging.kafka.batches import Batch
 
 log = logging.getLogger(__name__)
 

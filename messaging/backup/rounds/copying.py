@@ -8,15 +8,16 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 
 from messaging.admin.timed_reads import Deadline, ReadError
-from messaging.backup.log import batches
-from messaging.backup.log.brokers import NO_EPOCH, Brokers, Fetched, FetchPosition, Layout
-from messaging.backup.log.damage import RUNBOOK, ReplicaDamage
+from messaging.backup.log.brokers import Brokers, Fetched
 from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import partition
 from messaging.backup.rounds.partition import LastBatch, NewPiece, PartitionCopy
 from messaging.backup.store import DamagedError, Piece, Store
 from messaging.backup.store.layout import cover
-from messaging.kafka.model import PartitionId
+from messaging.kafka import batches
+from messaging.kafka.damage import RUNBOOK, ReplicaDamage
+from messaging.kafka.logs import NO_EPOCH, FetchPosition
+from messaging.kafka.model import Metadata, PartitionId
 from messaging.kafka.protocol import Address, NodeConnection, NodeError
 
 log = logging.getLogger(__name__)
@@ -49,12 +50,12 @@ class Known:
 class Copier:
     """Copies the records for one point."""
 
-    def __init__(self, brokers: Brokers, store: Store, layout: Layout, number: int, known: Known) -> None:
+    def __init__(self, brokers: Brokers, store: Store, layout: Metadata, number: int, known: Known) -> None:
         """`number` is the point's number. The copier updates `known`."""
         self._brokers = brokers
         self._store = store
         self._layout = layout
-        self._current: Layout | None = None
+        self._current: Metadata | None = None
         """A layout that was read after the last response."""
         self._number = number
         self._clean = known.clean

@@ -6,9 +6,10 @@ An old site meets that if the recovered platform has taken over the address of o
 from contextlib import suppress
 
 from messaging.admin.cluster import KafkaReader
-from messaging.backup.log.brokers import SECONDS, Brokers, Layout
+from messaging.backup.log.brokers import SECONDS, Brokers
 from messaging.conventions.cluster_ids import are_of_one_platform
 from messaging.kafka.cluster import read_view
+from messaging.kafka.model import Metadata
 from messaging.kafka.protocol import Address, NodeError
 
 
@@ -21,7 +22,7 @@ class OwnBrokers(Brokers):
         super().__init__(cluster)
         self._bootstrap: list[str] = cluster.client["bootstrap.servers"].split(",")
 
-    def layout(self) -> Layout:
+    def layout(self) -> Metadata:
         """Return the topics of the preferred cluster, or else of the one that has most of its addresses."""
         layout = super().layout()
         if layout.cluster_id == self.preferred_id or not are_of_one_platform(

@@ -3,10 +3,11 @@
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from messaging.backup.log import batches
-from messaging.backup.log.brokers import NO_EPOCH, Ends, Fetched, FetchPosition
-from messaging.backup.log.damage import ReplicaDamage
+from messaging.backup.log.brokers import Ends, Fetched
 from messaging.backup.store import Gap, Span
+from messaging.kafka import batches
+from messaging.kafka.damage import ReplicaDamage
+from messaging.kafka.logs import NO_EPOCH, FetchPosition
 from messaging.kafka.model import PartitionId
 
 _LAST = "last"

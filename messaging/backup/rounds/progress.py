@@ -11,16 +11,17 @@ from contextlib import suppress
 from typing import Any
 from uuid import UUID
 
-from messaging.admin.model import SHARE
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup import contents, share_groups
-from messaging.backup.log.brokers import SECONDS, Brokers, FetchPosition, Layout
-from messaging.backup.log.damage import ReplicaDamage
+from messaging.backup.log.brokers import SECONDS, Brokers
 from messaging.backup.log.reader import DamagedReplicaError
 from messaging.backup.share_groups import ShareGroups
 from messaging.backup.store import Gap
 from messaging.backup.store.layout import Notes, Point, topic_id
 from messaging.conventions.naming import REPLAYS_TOPIC
+from messaging.kafka.damage import ReplicaDamage
+from messaging.kafka.logs import FetchPosition
+from messaging.kafka.model import SHARE, Metadata
 from messaging.kafka.protocol import NodeError
 from messaging.messages import legacy
 from messaging.messages.replay import ledger
@@ -129,7 +130,7 @@ class Replays:
         self.error = ""
         """Why the last reading failed."""
 
-    def read(self, layout: Layout, topics: Sequence[str], groups: Collection[str]) -> Rows | None:
+    def read(self, layout: Metadata, topics: Sequence[str], groups: Collection[str]) -> Rows | None:
         """Return the ledgers of the queues among these topics; None if they cannot be read now."""
         try:
             self._follow(layout)
@@ -138,7 +139,7 @@ class Replays:
             self.error = str(error) if isinstance(error, DamagedReplicaError) else "its topic cannot be read"
             return None
 
-    def _rows(self, layout: Layout, queue: str, groups: Collection[str]) -> Rows:
+    def _rows(self, layout: Metadata, queue: str, groups: Collection[str]) -> Rows:
         ledgers = {}
         if (group := legacy.replay_group(queue)) in groups:
             cluster = self._brokers.cluster
@@ -153,7 +154,7 @@ class Replays:
                 ledgers[partition.id] = (record["first"], record["note"])
         return [[queue, number, *summary] for number, summary in sorted(ledgers.items())]
 
-    def _follow(self, layout: Layout) -> None:
+    def _follow(self, layout: Metadata) -> None:
         if REPLAYS_TOPIC not in layout.topics:
             self._source = None
             self._records = {}

@@ -5,15 +5,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from messaging.admin import formats
-from messaging.backup.log.brokers import Brokers, Ends, Layout, TopicSettings
-from messaging.backup.log.damage import ReplicaDamage
+from messaging.backup.log.brokers import Brokers, Ends, TopicSettings
 from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import partition
 from messaging.backup.rounds.copying import LEADER_SECONDS, Copier, Known
 from messaging.backup.rounds.partition import PartitionCopy
 from messaging.backup.store import Damage, Gap, Point, Span, Store
 from messaging.backup.store.layout import topic_id
-from messaging.kafka.model import PartitionId
+from messaging.kafka.damage import ReplicaDamage
+from messaging.kafka.model import Metadata, PartitionId
 from messaging.waiting import until
 
 _NO_LEADER = "its leader does not answer"
@@ -56,7 +56,7 @@ class Records:
         """Drop what is cached about the store: a round has failed, and may have left pieces."""
         self._known = Known()
 
-    def ends(self, layout: Layout, topics: Sequence[str]) -> dict[PartitionId, Ends]:
+    def ends(self, layout: Metadata, topics: Sequence[str]) -> dict[PartitionId, Ends]:
         """Return the offsets of the topics' partitions; waits a little for those that change their leader."""
         partitions = {(name, each.id) for name in topics for each in layout.topics[name].partitions}
         ends = self._brokers.ends(layout, partitions)
@@ -78,7 +78,7 @@ class Records:
 
     def copy(
         self,
-        layout: Layout,
+        layout: Metadata,
         previous: Point,
         ends: Mapping[PartitionId, Ends],
         settings: Mapping[str, TopicSettings],
@@ -192,7 +192,7 @@ class Records:
 
 
 def _spans(
-    layout: Layout, previous: Point, topics: Sequence[str], ends: Mapping[PartitionId, Ends], now: int
+    layout: Metadata, previous: Point, topics: Sequence[str], ends: Mapping[PartitionId, Ends], now: int
 ) -> dict[PartitionId, Span]:
     """Return the span to continue for each partition. A topic that was made anew has another id."""
     known = {(span.topic, span.partition, span.topic_id): span for span in previous.spans}

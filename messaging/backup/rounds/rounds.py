@@ -15,8 +15,7 @@ from messaging.admin import formats
 from messaging.admin.alter import topic_setting
 from messaging.admin.cluster import KafkaReader
 from messaging.backup import contents, quotas, share_groups
-from messaging.backup.log.brokers import Ends, Layout, TopicSettings
-from messaging.backup.log.damage import RUNBOOK
+from messaging.backup.log.brokers import Ends, TopicSettings
 from messaging.backup.log.views import UNCONFIRMED
 from messaging.backup.rounds import history, progress, seen_restores
 from messaging.backup.rounds.own_brokers import OwnBrokers
@@ -27,7 +26,8 @@ from messaging.backup.store.layout import SECRETS, point_name, topic_id
 from messaging.conventions.history import HistoryStore, written
 from messaging.conventions.naming import SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
-from messaging.kafka.model import PartitionId
+from messaging.kafka.damage import RUNBOOK
+from messaging.kafka.model import Metadata, PartitionId
 from messaging.registry.client import RegistryClient
 from messaging.streams.dead_letters import stream_of
 from messaging.texts.text import shell_word
@@ -160,7 +160,7 @@ class Rounds:
         self.newest = newest
         self.is_ours = self.is_ours and newest == known
 
-    def _round(self, layout: Layout, now: int, damage: Sequence[Damage]) -> RoundOutcome:
+    def _round(self, layout: Metadata, now: int, damage: Sequence[Damage]) -> RoundOutcome:
         previous = self.newest or Point(0, 0)
         names = [
             name
@@ -254,7 +254,7 @@ class Rounds:
 
     def _topics(
         self,
-        layout: Layout,
+        layout: Metadata,
         names: Sequence[str],
         settings: Mapping[str, TopicSettings],
         groups: Collection[str],

@@ -7,16 +7,17 @@ from dataclasses import replace
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup import checkpoints
-from messaging.backup.log.brokers import SECONDS, Brokers, Layout
+from messaging.backup.log.brokers import SECONDS, Brokers
 from messaging.backup.store.layout import topic_id
 from messaging.backup.store.restores import TopicRestore
 from messaging.conventions.naming import OFFSETS_TOPIC, RESTORE_GROUP, RESTORED_GROUP
+from messaging.kafka.model import Metadata
 
 Seen = Mapping[TopicRestore, bool]
 """Each restore that Kafka has a record of, without ``until``, and whether it has ended."""
 
 
-def read(cluster: KafkaReader, layout: Layout) -> Seen | None:
+def read(cluster: KafkaReader, layout: Metadata) -> Seen | None:
     """Return the restores that Kafka has a record of; None if no coordinator answers."""
     if OFFSETS_TOPIC not in layout.topics:  # the question would create it
         return {}

@@ -2,8 +2,8 @@
 
 from collections.abc import Sequence
 
-from messaging.backup.log.damage import DamagedRange
 from messaging.errors import MessagingError
+from messaging.kafka.damage import DamagedRange
 
 
 class StoreError(MessagingError):

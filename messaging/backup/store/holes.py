@@ -7,11 +7,11 @@ warning, and no damage.
 
 from collections.abc import Iterable, Iterator
 
-from messaging.backup.log import batches
 from messaging.backup.store import layout
 from messaging.backup.store.errors import DamagedError
 from messaging.backup.store.layout import Piece, Point, Span
 from messaging.backup.store.store import Store
+from messaging.kafka import batches
 
 _TRANSACTIONAL = 0x10
 

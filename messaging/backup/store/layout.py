@@ -23,10 +23,10 @@ from typing import Any, NamedTuple, Self
 from uuid import UUID
 
 from messaging.backup import share_groups
-from messaging.backup.log.damage import RUNBOOK, DamagedRange
 from messaging.backup.share_groups import ShareGroups
 from messaging.conventions import history
 from messaging.conventions.history import HistoryStore
+from messaging.kafka.damage import RUNBOOK, DamagedRange
 from messaging.texts.text import short_list
 
 FORMAT = 1

@@ -1,26 +1,23 @@
 """Reads and writes the points, pieces and documents of a store."""
 
 import secrets
-import struct
 import time
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any
 
-from messaging.backup.log import batches, damage
-from messaging.backup.log.damage import DamagedRange, Scan
 from messaging.backup.store import layout
 from messaging.backup.store.errors import ConflictError, DamagedError, MissingError, StoreError
 from messaging.backup.store.layout import Piece, Point, Span
 from messaging.backup.store.location import Location
 from messaging.backup.store.objects import UNFINISHED, Objects
+from messaging.kafka import batches, damage
+from messaging.kafka.batch_header import newest_timestamp
+from messaging.kafka.damage import DamagedRange, Scan
 
 HOLD_SECONDS = 3 * 24 * 3600
 """How long a restore that does not end keeps its point from expiring."""
-_HEAD = struct.Struct(">8xI23xq")
-"""The length and the highest timestamp in the header of a batch."""
-_BEFORE_LENGTH = 12
 _LISTINGS = 3
 """A listing is not atomic: while pieces are joined, it can miss both the old ones and the new one."""
 
@@ -182,7 +179,9 @@ class Store:
         """Write the batches from one offset to before another. Without records, the piece is empty."""
         if following <= first:
             raise ValueError(f"a chunk of {folder} cannot lead from offset {first} to {following}")
-        piece = Piece(folder, first, following, records, _latest(data), layout.checksum(data), len(data))
+        piece = Piece(
+            folder, first, following, records, newest_timestamp(data), layout.checksum(data), len(data)
+        )
         self.objects.put(piece.name, data)
         return piece
 
@@ -283,7 +282,9 @@ class Store:
         data = _cut(self._whole(stored).intact, first, following)
         records = sum(batches.count_before(batch, first, following) for batch in batches.split(data))
         checksum = layout.checksum(data)
-        return Piece(stored.folder, first, following, records, _latest(data), checksum, len(data), stored)
+        return Piece(
+            stored.folder, first, following, records, newest_timestamp(data), checksum, len(data), stored
+        )
 
     def _parts(self, folder: str, start: int, end: int) -> Iterator[tuple[Piece, int, int]]:
         """Yield the stored pieces between two offsets, each with the offsets to take from it."""
@@ -357,16 +358,6 @@ def _cut(data: bytes, first: int, following: int) -> bytes:
         for batch in batches.split(data)
         if batch.head.next_offset > first and batch.head.base_offset < following
     )
-
-
-def _latest(data: bytes) -> int:
-    """Return the highest timestamp of some batches, from their headers."""
-    at = latest = 0
-    while at + _HEAD.size <= len(data):
-        length, timestamp = _HEAD.unpack_from(data, at)
-        at = at + _BEFORE_LENGTH + length
-        latest = max(latest, timestamp)
-    return latest
 
 
 def _utc(moment: int) -> str:

@@ -140,7 +140,7 @@ class Replay:
 
     def _payloads(self) -> Payloads:
         name = self._stream.name
-        cluster_id = self._cluster.metadata(deadline()).cluster_id or ""
+        cluster_id = self._cluster.metadata(deadline()).cluster_id
         limit = self._limit or settings_of(self._cluster, name).largest
         return Payloads(name, lambda: deployed_route(self._stack(), cluster_id, name), self._codec, limit)
 

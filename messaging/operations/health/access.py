@@ -5,12 +5,13 @@ from itertools import groupby
 from typing import Any
 
 from messaging.admin import lookup
-from messaging.admin.acls import Acl, HiddenAclsError, read_acls
+from messaging.admin.acls import HiddenAclsError, read_acls
 from messaging.cluster.findings import Finding, Severity
 from messaging.conventions import tokens
 from messaging.conventions.kafka_objects import addresses_in, servers_in
 from messaging.conventions.urns import Urn
 from messaging.kafka import cluster
+from messaging.kafka.access import Acl
 from messaging.kafka.protocol import Address, UnknownRequestError, first_answer
 from messaging.operations.acls import acl_of, readable_inputs, user_of
 from messaging.operations.health.answers import Answers, QuotaLimit

@@ -4,13 +4,13 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from messaging.admin.acls import Acl
 from messaging.admin.groups import PartitionLag
 from messaging.cluster.data_folder import DataFolder
 from messaging.cluster.dns_names import DnsName
 from messaging.cluster.findings import command
 from messaging.cluster.roll import NodeFacts
 from messaging.cluster.routes import Route
+from messaging.kafka.access import Acl
 from messaging.kafka.model import Features
 from messaging.operations.health.hosts import InspectedContainer
 from messaging.operations.health.questions import NoAnswer

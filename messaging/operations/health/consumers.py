@@ -6,13 +6,13 @@ from typing import Any
 
 from messaging.admin import groups, lookup
 from messaging.admin.groups import GroupLag, GroupList, PartitionLag
-from messaging.admin.model import SHARE
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline
 from messaging.cluster.node_findings import newest
 from messaging.cluster.roll import NodeFacts
 from messaging.conventions.naming import REPLAY_PREFIX, RESTORE_GROUP, SETTING_GROUP_PREFIX
 from messaging.kafka import replica_reads
+from messaging.kafka.model import SHARE
 from messaging.kafka.protocol import Address
 from messaging.kafka.replica_reads import Key, Position
 from messaging.operations.health.answers import Answers, ExpiredOffsets, SurveyedNode

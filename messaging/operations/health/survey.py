@@ -11,7 +11,7 @@ from messaging.cluster.roll import MISSING, NodeContainer, NodeFacts
 from messaging.conventions import service_table
 from messaging.conventions.naming import BROKER
 from messaging.errors import CommandError
-from messaging.kafka import cluster, protocol
+from messaging.kafka import cluster, configs, protocol
 from messaging.kafka.model import Features, View
 from messaging.kafka.protocol import Address, NotListeningError, SlowError
 from messaging.operations.health import (
@@ -388,6 +388,6 @@ def _addresses(by_name: Mapping[str, InspectedContainer], state: StackState) -> 
 
 def _settings_and_features(broker: int, address: Address) -> tuple[dict[str, str], dict[str, str], Features]:
     (defaults,) = cluster.configuration(
-        address, cluster.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True
+        address, configs.BROKER, [cluster.WHOLE_CLUSTER], dynamic=True
     ).values()
     return defaults, cluster.own_settings(address, broker), cluster.features(address)

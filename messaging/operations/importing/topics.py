@@ -14,6 +14,7 @@ from messaging.admin.topics import matches_pattern
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.conventions.naming import CANARY_TOPIC
 from messaging.kafka import cluster as nodes
+from messaging.kafka import configs
 from messaging.kafka.model import TopicMetadata
 from messaging.kafka.protocol import first_answer
 from messaging.operations.importing.entries import (
@@ -182,7 +183,7 @@ def _described(
 ) -> list[FoundTopic]:
     """Return topics with their own and their effective settings, in two requests."""
     by_name = {topic.name: topic for topic in chosen}
-    ask = partial(nodes.configuration, kind=nodes.TOPIC, names=by_name, timeout=SECONDS)
+    ask = partial(nodes.configuration, kind=configs.TOPIC, names=by_name, timeout=SECONDS)
     addresses = cluster.addresses(deadline())
     stated = first_answer(addresses, partial(ask, dynamic=True))
     in_force = first_answer(addresses, partial(ask, keys=list(INHERITABLE)))

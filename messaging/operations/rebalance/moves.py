@@ -18,7 +18,7 @@ from messaging.admin.formats import size
 from messaging.cluster.findings import command
 from messaging.cluster.leadership import AT_ONCE, misplaced_leaders
 from messaging.errors import CommandError
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.model import NO_BROKER, Broker
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.rebalance import placement, throttle
@@ -101,7 +101,7 @@ def plan(nodes: KafkaNodes, goal: Goal) -> list[Move]:
 def _default_copies(brokers: Mapping[int, Address]) -> int:
     """Returns the replicas of a new topic. Each broker is asked: they differ during a rolling restart."""
     answers = (
-        cluster.configuration(address, cluster.BROKER, [str(id_)], keys=[cluster.COPIES])
+        cluster.configuration(address, configs.BROKER, [str(id_)], keys=[cluster.COPIES])
         for id_, address in brokers.items()
     )
     return min(int(defaults[cluster.COPIES]) for answer in answers for defaults in answer.values())

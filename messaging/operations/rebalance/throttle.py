@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.rebalance.placement import Move
 
@@ -22,16 +22,16 @@ def apply(brokers: Mapping[int, Address], moves: Sequence[Move], rate: int) -> N
         changes[topic] = dict(zip(_LISTS, (",".join(leaders), ",".join(followers)), strict=True))
     if changes:
         set_rate(brokers, rate)
-        cluster.configure(next(iter(brokers.values())), cluster.TOPIC, changes)
+        cluster.configure(next(iter(brokers.values())), configs.TOPIC, changes)
 
 
 def remove(brokers: Mapping[int, Address]) -> None:
     """Removes all throttles, also an earlier run's. Rates go last, because `left_behind` looks for them."""
     address = next(iter(brokers.values()))
     topics = {partition.topic for partition in cluster.read_view(address).partitions}
-    overrides = cluster.configuration(address, cluster.TOPIC, topics, keys=list(_LISTS), dynamic=True)
+    overrides = cluster.configuration(address, configs.TOPIC, topics, keys=list(_LISTS), dynamic=True)
     removals = {name: dict.fromkeys(values) for name, values in overrides.items()}
-    cluster.configure(address, cluster.TOPIC, removals)
+    cluster.configure(address, configs.TOPIC, removals)
     set_rate(brokers, None)
 
 
@@ -39,7 +39,7 @@ def set_rate(brokers: Mapping[int, Address], rate: int | None) -> None:
     """Sets the bytes a second that each broker copies, at each broker itself. None removes the limit."""
     values = dict.fromkeys(_RATES, None if rate is None else str(rate))
     for broker, address in brokers.items():
-        cluster.configure(address, cluster.BROKER, {str(broker): values})
+        cluster.configure(address, configs.BROKER, {str(broker): values})
 
 
 def left_behind(brokers: Mapping[int, Address], cluster_id: str, *, timeout: float) -> dict[int, Address]:
@@ -50,7 +50,7 @@ def left_behind(brokers: Mapping[int, Address], cluster_id: str, *, timeout: flo
         name = str(broker)
         try:
             cluster.check_cluster_id(address, cluster_id, timeout=timeout)
-            own = cluster.configuration(address, cluster.BROKER, [name], dynamic=True, timeout=timeout)
+            own = cluster.configuration(address, configs.BROKER, [name], dynamic=True, timeout=timeout)
             return not own.get(name, {}).keys().isdisjoint(_RATES) and not cluster.reassignments(address)
         except NodeError:
             return False

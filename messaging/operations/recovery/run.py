@@ -15,13 +15,13 @@ from typing import Any
 
 from messaging.admin.backup_status import BackupStatus
 from messaging.backup import checkpoints
-from messaging.backup.log.batches import UnreadableError
 from messaging.backup.restore.source import Source
 from messaging.backup.store import DamagedError
 from messaging.backup.store.layout import RECORDS
 from messaging.cluster.findings import Severity
 from messaging.conventions.naming import BACKUP, RECOVERING
 from messaging.errors import CommandError, MessagingError
+from messaging.kafka.batches import UnreadableError
 from messaging.operations.health import backup, dns, durability
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.holding import writers_of

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from messaging.cluster.findings import Finding, ManualChange
 from messaging.errors import CommandError
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import NodeError
 from messaging.operations.health import checks
 from messaging.operations.health.by_hand import ALL_BROKERS
@@ -67,11 +67,11 @@ def revert_setting(subject: str, change: ManualChange, containers: StackContaine
         address = nodes.addresses[subject]
         resource = str(nodes.ids[subject])
         value = None
-    cluster.configure(address, cluster.BROKER, {resource: {change.name: value}})
+    cluster.configure(address, configs.BROKER, {resource: {change.name: value}})
 
     def is_applied() -> bool:
         with suppress(NodeError):
-            live = cluster.configuration(address, cluster.BROKER, [resource], dynamic=True)[resource]
+            live = cluster.configuration(address, configs.BROKER, [resource], dynamic=True)[resource]
             return live.get(change.name) != change.actual
         return False
 

@@ -1,17 +1,15 @@
 """Client quotas."""
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Mapping
 
-from messaging.kafka.protocol import NodeError, call, error_name, first_answer
+from messaging.kafka import quotas
+from messaging.kafka.protocol import Node, NodeError, Reply, first_answer
 from messaging.plugins.kafka.cluster import CONNECT_SECONDS, Entry
 from messaging.plugins.provider.resource import ProviderError
 from messaging.plugins.provider.values import Values
 
 _DEFAULT = "entity-default"
 """Used in ids instead of a name, for a quota of all users or clients that have none of their own."""
-_EXACT = 0
-_UNNAMED = 1
 
 
 class Quota(Entry):
@@ -31,10 +29,9 @@ class Quota(Entry):
     def read(self, identifier: str, known: Values) -> Values | None:
         """Reads the limits of this quota; limits that others set are ignored."""
         name, kind = _entity(identifier)
-        query = (kind, _EXACT if name else _UNNAMED, name)
-        answer = self._ask(identifier, "DescribeClientQuotas", components=[query], strict=True)
-        values = (value for entry in answer.entries or () for value in entry.values)
-        limits = {value.key: f"{value.value:.15g}" for value in values}
+        query = (kind, quotas.EXACT if name else quotas.DEFAULT, name)
+        present = self._ask(identifier, lambda node: quotas.describe(node, query, version=1))
+        limits = {key: f"{limit:.15g}" for quota in present for key, limit in quota.limits.items()}
         config = {key: limit for key, limit in limits.items() if key in known.get("config", limits)}
         entity = {"entityType": kind} | ({"entityName": name} if name else {})
         return known | entity | {"config": config} if config else None
@@ -46,24 +43,20 @@ class Quota(Entry):
     def _alter(self, identifier: str, limits: Mapping[str, str | None]) -> None:
         """Sets limits; None removes one."""
         name, kind = _entity(identifier)
-        operations = [(key, float(limit or 0), limit is None) for key, limit in limits.items()]
-        entry = ([(kind, name)], operations)
-        self._ask(identifier, "AlterClientQuotas", entries=[entry], validate_only=False)
+        numbers = {key: None if limit is None else float(limit or 0) for key, limit in limits.items()}
+        self._ask(identifier, lambda node: quotas.alter(node, [({kind: name}, numbers)], version=1))
 
-    def _ask(self, identifier: str, request: str, **fields: Any) -> Any:
+    def _ask[Value](self, identifier: str, request: Callable[[Node], Reply[Value]]) -> Value:
         """The answer of the first broker that responds: all accept these requests."""
         problem = f"cannot look up or change the quota {identifier}"
         brokers = self.system.addresses
         try:
-            answer = first_answer(
-                brokers, lambda broker: call(broker, request, version=1, timeout=CONNECT_SECONDS, **fields)
-            )
+            answer = first_answer(brokers, lambda broker: request(Node.at(broker, CONNECT_SECONDS)))
         except NodeError as error:
             raise ProviderError(f"{problem}: {error}") from None
-        for part in (answer, *(answer.entries or ())):
-            if code := getattr(part, "error_code", 0):
-                raise ProviderError(f"{problem}: {part.error_message or error_name(code)}")
-        return answer
+        if answer.code:
+            raise ProviderError(f"{problem}: {answer.reason}")
+        return answer.value
 
 
 def _entity(identifier: str) -> tuple[str | None, str]:

@@ -9,8 +9,8 @@ import crc32c
 import fastavro
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
-from messaging.backup.log import batches
 from messaging.backup.store import Location, Store
+from messaging.kafka import batches
 from tests.support import cluster, harness
 from tests.support.sequences.messages import TOPIC, name_of
 from tests.support.sequences.record import Claim, Stored

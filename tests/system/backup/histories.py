@@ -14,8 +14,8 @@ from unittest.mock import patch
 
 from messaging.backup.archive import snapshot
 from messaging.backup.archive.archive import ArchiveReader, ArchiveWriter
-from messaging.backup.log import batches
 from messaging.backup.rounds import schema_reader
+from messaging.kafka import batches
 from messaging.messages.replay import messages
 from messaging.registry.transport import ANSWER_SECONDS
 from tests.support.backups import killed_after

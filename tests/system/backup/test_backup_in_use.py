@@ -14,11 +14,10 @@ from messaging.admin.timed_reads import Deadline
 from messaging.backup import quotas, replays
 from messaging.backup.archive import records, snapshot
 from messaging.backup.archive.archive import ArchiveReader, ArchiveWriter
-from messaging.backup.log import batches
 from messaging.backup.log.reader import LogReader
 from messaging.errors import MessagingError
+from messaging.kafka import batches, configs, protocol
 from messaging.kafka import cluster as nodes
-from messaging.kafka import protocol
 from messaging.messages.replay import ledger
 from messaging.registry.client import RegistryClient
 from tests.support import harness
@@ -130,7 +129,7 @@ def test_records_that_their_topic_would_refuse_today_are_restored_and_its_limits
         "message.timestamp.before.max.ms": str(HOUR),
         "message.timestamp.after.max.ms": str(HOUR),
     }
-    nodes.configure(kafka.cluster.addresses(Deadline(20))[0], nodes.TOPIC, {topic: limits})
+    nodes.configure(kafka.cluster.addresses(Deadline(20))[0], configs.TOPIC, {topic: limits})
     harness.wait_for(lambda: kafka.settings(topic) == limits, "the limits", 30, pause=0.05)
     written = kafka.stored(topic)
     file = kafka.back_up(topic)

@@ -20,6 +20,7 @@ from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.backup.archive import records as partitions
 from messaging.kafka import cluster as nodes
+from messaging.kafka import configs
 from messaging.registry.client import RegistryClient, SchemaReference
 from tests.support import cluster, harness, letters
 from tests.support.backups import Kafka, killed_after
@@ -137,7 +138,7 @@ class ProductionKafka(Kafka):
 
         def all_agree():
             brokers = self.cluster.addresses(Deadline(20))
-            listed = [topic in nodes.configuration(broker, nodes.TOPIC, [topic]) for broker in brokers]
+            listed = [topic in nodes.configuration(broker, configs.TOPIC, [topic]) for broker in brokers]
             return all(listed) if exists else not any(listed)
 
         harness.wait_for(all_agree, f"the change of {topic} on all brokers", 30, pause=0.05)

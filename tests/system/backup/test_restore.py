@@ -10,11 +10,12 @@ from messaging.admin.alter import topics as alter
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import checkpoints, quotas
 from messaging.backup.archive import records, snapshot
-from messaging.backup.log.views import Layout
 from messaging.backup.log.writer import LogWriter
 from messaging.conventions.naming import RESTORE_GROUP
 from messaging.errors import MessagingError
 from messaging.kafka import cluster as nodes
+from messaging.kafka import configs
+from messaging.kafka.model import Metadata
 from tests.support import harness
 from tests.support.backups import killed_after, rewritten
 
@@ -209,7 +210,7 @@ def test_a_compacted_topic_takes_its_old_records_without_a_key_and_keeps_its_set
     topic = kafka.topic()
     settings = {"cleanup.policy": "compact", "retention.ms": "1"}
     write(kafka, topic, range(3))
-    nodes.configure(kafka.cluster.addresses(Deadline(20))[0], nodes.TOPIC, {topic: settings})
+    nodes.configure(kafka.cluster.addresses(Deadline(20))[0], configs.TOPIC, {topic: settings})
     harness.wait_for(lambda: kafka.settings(topic) == settings, "the settings")
     file = kafka.back_up(topic)
     kafka.delete(topic)
@@ -275,14 +276,14 @@ def test_a_partition_whose_leader_is_just_being_elected_is_in_the_archive(kafka,
     topic = kafka.topic(partitions=2)
     write(kafka, topic, [1], partition=1)
     during_election = [None] * 3
-    elected = Layout.leader
+    elected = Metadata.leader
 
     def leader(layout, partition):
         is_electing = partition == (topic, 1) and during_election
         return during_election.pop() if is_electing else elected(layout, partition)
 
     with monkeypatch.context() as patch:
-        patch.setattr(Layout, "leader", leader)
+        patch.setattr(Metadata, "leader", leader)
         file = kafka.back_up(topic)
     assert not during_election
     kafka.delete(topic)

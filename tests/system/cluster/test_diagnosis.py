@@ -14,6 +14,7 @@ import pytest
 import requests
 
 from messaging.kafka import cluster as kafka
+from messaging.kafka import configs
 from tests.support import cluster, harness
 from tests.support.disks import SmallDisk
 from tests.support.traffic import Traffic
@@ -78,7 +79,7 @@ def unregister(platform, name):
 
 def flush_rarely(platform, name):
     broker = name[-1] if name in cluster.BROKERS else kafka.WHOLE_CLUSTER
-    kafka.configure(cluster.broker(platform, 2), kafka.BROKER, {broker: {FLUSH: "1000000"}})
+    kafka.configure(cluster.broker(platform, 2), configs.BROKER, {broker: {FLUSH: "1000000"}})
 
 
 def allow_any_schema(platform, subject):

@@ -17,6 +17,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from messaging.cluster import observe
 from messaging.kafka import cluster as kafka
+from messaging.kafka import configs
 from tests.support import harness, seeds
 from tests.support.cluster import (
     BROKERS,
@@ -185,7 +186,7 @@ class Behind:
 
     def _brake(self, rate: str | None) -> None:
         change = {"leader.replication.throttled.rate": rate}
-        kafka.configure(self._addresses[2], kafka.BROKER, {"2": change})
+        kafka.configure(self._addresses[2], configs.BROKER, {"2": change})
 
     def _all_but_it_are_in_sync(self) -> bool:
         views = [kafka.read_view(address) for address in self._addresses.values()]

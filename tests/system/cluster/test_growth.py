@@ -10,6 +10,7 @@ from collections import Counter
 import requests
 
 from messaging.kafka import cluster as kafka
+from messaging.kafka import configs
 from tests.support import harness
 from tests.support.cluster import CONTAINERS, UP_SECONDS, assert_unnoticed, broker, killed
 
@@ -36,9 +37,11 @@ def replicas_on(workspace, number):
 def throttles(workspace):
     """Topics and brokers whose replication is throttled."""
     topics = {partition.topic for partition in partitions(workspace)}
-    settings = kafka.configuration(broker(workspace, 1), kafka.TOPIC, topics, dynamic=True)
+    settings = kafka.configuration(broker(workspace, 1), configs.TOPIC, topics, dynamic=True)
     for number in (1, 2, 3):
-        settings |= kafka.configuration(broker(workspace, number), kafka.BROKER, [str(number)], dynamic=True)
+        settings |= kafka.configuration(
+            broker(workspace, number), configs.BROKER, [str(number)], dynamic=True
+        )
     return [name for name, values in settings.items() if any("throttled" in key for key in values)]
 
 
@@ -131,7 +134,9 @@ def test_a_broker_that_is_added_again_gets_no_replicas_until_a_manual_rebalance(
 
 
 def test_a_throttle_that_was_left_behind_is_removed(production):
-    kafka.configure(broker(production, 2), kafka.BROKER, {"2": {"leader.replication.throttled.rate": "1000"}})
+    kafka.configure(
+        broker(production, 2), configs.BROKER, {"2": {"leader.replication.throttled.rate": "1000"}}
+    )
     harness.wait_for(lambda: throttles(production), "the throttle")
 
     assert production.change() == [("update", "kafka-rebalance")]

@@ -7,6 +7,7 @@ from confluent_kafka import Producer
 
 from messaging.components.plan.listeners import INTERNAL_PORT
 from messaging.kafka import cluster as kafka
+from messaging.kafka import configs
 from tests.support import cluster, harness
 from tests.support.faults import clock, network
 from tests.support.findings import cure, findings, wait_for_finding, wait_until_healthy
@@ -58,7 +59,7 @@ def test_repair_keeps_a_leader_without_followers_from_leading_until_its_port_is_
     before = replicas(production)
     with traffic.stretch(at_least=500) as stretch:
         block_followers_for_good(*nodes)
-        wait_until_alone(production, cluster.TOPIC)
+        wait_until_alone(production, configs.TOPIC)
         cure(production, wait_for_finding(production, "no-followers", "kafka-1", lambda each: each["cure"]))
         harness.wait_for(lambda: not any(part.missing for part in partitions(production)), "a full ISR", 120)
         # Kafka does this by itself every five minutes.

@@ -13,7 +13,8 @@ import fastavro
 import pytest
 
 from messaging.kafka import cluster as kafka
-from messaging.kafka.protocol import call
+from messaging.kafka.protocol import Node
+from messaging.kafka.raw import call
 from tests.support import cluster, hanging, harness
 from tests.support.course import Stream, build_node_client
 
@@ -106,7 +107,7 @@ def test_running_applications_wait_at_most_15_seconds_if_a_broker_hangs(platform
         address = cluster.broker(platform, 1)
         controller = kafka.quorum(address).leader_id
         groups = [application.key for application in applications.values()]
-        response = call(address, "FindCoordinator", key_type=0, coordinator_keys=groups, version=4)
+        response = call(Node.at(address), "FindCoordinator", key_type=0, coordinator_keys=groups, version=4)
         coordinators = [coordinator.node_id for coordinator in response.coordinators]
         broker = controller if is_controller else max({1, 2, 3} - {controller}, key=coordinators.count)
         print(f"broker {broker} hangs; the groups' coordinators are {coordinators}")  # noqa: T201

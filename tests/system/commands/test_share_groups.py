@@ -17,6 +17,7 @@ from messaging.backup.rounds.rounds import Rounds
 from messaging.backup.store import Location, Store
 from messaging.console import metrics
 from messaging.kafka import cluster as nodes
+from messaging.kafka import configs
 from tests.support import backups, harness
 
 pytestmark = pytest.mark.filterwarnings("ignore:(read|open)_text is deprecated")  # kafka-python's
@@ -73,7 +74,9 @@ class Workers:
         cluster = self.kafka.cluster
         self.wait_until_empty()
         groups.delete_if_exists(cluster, self.name)
-        nodes.configure(cluster.addresses(Deadline(20))[0], nodes.GROUP, {self.name: dict.fromkeys(SETTINGS)})
+        nodes.configure(
+            cluster.addresses(Deadline(20))[0], configs.GROUP, {self.name: dict.fromkeys(SETTINGS)}
+        )
         harness.wait_for(lambda: not self.settings(), "the removal of its settings", 30)
 
     def lose(self):

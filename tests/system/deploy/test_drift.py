@@ -18,7 +18,8 @@ import pytest
 from confluent_kafka import admin
 
 from messaging.kafka import cluster as kafka
-from messaging.kafka.protocol import call
+from messaging.kafka.protocol import Node
+from messaging.kafka.raw import call
 from messaging.stack import Stack
 from tests.support import applications, harness
 from tests.support.small_site import TOPIC, USER, Site, refusal
@@ -89,13 +90,13 @@ def another_quota(site):
 
 def quota(site):
     query = {"components": [("client-id", 0, USER)], "strict": True}
-    answer = call(site.broker, "DescribeClientQuotas", **query, version=0)
+    answer = call(Node.at(site.broker), "DescribeClientQuotas", **query, version=0)
     return next(value.value for entry in answer.entries for value in entry.values)
 
 
 def set_quota(site, rate):
     entry = [("client-id", USER)], [("producer_byte_rate", float(rate), not rate)]
-    call(site.broker, "AlterClientQuotas", entries=[entry], validate_only=False, version=0)
+    call(Node.at(site.broker), "AlterClientQuotas", entries=[entry], validate_only=False, version=0)
     harness.wait_for(lambda: rate or USER not in kafka.clients_with_quota(site.broker), "the quota's end")
 
 

@@ -16,7 +16,8 @@ from confluent_kafka.admin import (
 from messaging.conventions import tokens
 from messaging.kafka import wanted_topics
 from messaging.kafka.cluster import clients_with_quota
-from messaging.kafka.protocol import Address, call
+from messaging.kafka.protocol import Address, Node
+from messaging.kafka.raw import call
 from messaging.plugins.kafka.package import KafkaPackage
 from messaging.plugins.provider.resource import ProviderError
 from messaging.security.credentials import Credentials, PasswordAccount
@@ -86,7 +87,7 @@ def lose_and_cure(project, broker, topic):
     writes = AclBindingFilter(*on_topic, "User:checkout", None, AclOperation.WRITE, AclPermissionType.ANY)
     assert admin.delete_acls([writes])[writes].result(30)
     removal = ([("client-id", topic)], [("producer_byte_rate", 0.0, True)])
-    call(broker, "AlterClientQuotas", entries=[removal], validate_only=False, version=0)
+    call(Node.at(broker), "AlterClientQuotas", entries=[removal], validate_only=False, version=0)
 
     findings = missing(project)
 

@@ -8,7 +8,7 @@ import pytest
 import requests
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import Address
 from messaging.registry.client import RegistryClient, SchemaReference
 from messaging.streams.catalogue import loading
@@ -113,7 +113,7 @@ def test_importing_300_topics_writes_matching_entries_and_changes_nothing_in_kaf
         name: [config] for name, config in TOPICS.items()
     }
     host, _, port = brokers.partition(":")
-    in_kafka = cluster.configuration(Address(host=host, port=int(port)), cluster.TOPIC, TOPICS, dynamic=True)
+    in_kafka = cluster.configuration(Address(host=host, port=int(port)), configs.TOPIC, TOPICS, dynamic=True)
     assert in_kafka == TOPICS, "import changes nothing in Kafka"
     text = file.read_text()
     assert text.startswith("# Ours.\n")

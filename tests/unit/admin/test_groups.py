@@ -6,9 +6,12 @@ import pytest
 from kafka.protocol.consumer.metadata import ConsumerProtocolAssignment
 
 from messaging.admin import coordinators, groups
-from messaging.admin.model import Group, Member, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.conventions.naming import RESTORED_GROUP
+from messaging.kafka import protocol
+from messaging.kafka.group_messages import ConsumerGroupDescribeResponse
+from messaging.kafka.model import Group, Member
 from messaging.kafka.protocol import Address, NodeError
 
 ANY = Address(host="k", port=1)
@@ -21,26 +24,27 @@ def brokers(monkeypatch):
     """Two brokers that coordinate groups by the last letter of their names; `answers` are given in turn."""
     fake = SimpleNamespace(answers={1: [], 2: []}, looks=0)
 
-    def call(_, name, coordinator_keys, **more):
-        fake.looks += 1
-        entries = [{"key": key, "node_id": int(key[-1]), "port": int(key[-1])} for key in coordinator_keys]
-        return SimpleNamespace(
-            coordinators=[SimpleNamespace(host="k", error_code=0, **row) for row in entries]
-        )
-
-    def ask(address, *_, **options):
+    def ask(address, request, _, **options):
+        if request.name == "FindCoordinatorRequest":
+            fake.looks += 1
+            entries = [
+                {"key": key, "node_id": int(key[-1]), "port": int(key[-1])}
+                for key in request.coordinator_keys
+            ]
+            return SimpleNamespace(
+                coordinators=[SimpleNamespace(host="k", error_code=0, **row) for row in entries]
+            )
         answer = fake.answers[address.port].pop(0)
         if isinstance(answer, Exception):
             raise answer
         return SimpleNamespace(groups=answer)
 
-    monkeypatch.setattr(coordinators, "call", call)
-    monkeypatch.setattr(coordinators, "ask", ask)
+    monkeypatch.setattr(protocol, "ask", ask)
     return fake
 
 
 def offset_answer(group, offset, error=0):
-    partition = SimpleNamespace(partition_index=0, committed_offset=offset)
+    partition = SimpleNamespace(partition_index=0, committed_offset=offset, metadata="")
     topic = SimpleNamespace(name="t", partitions=[partition])
     return SimpleNamespace(group_id=group, error_code=error, topics=[topic])
 
@@ -72,7 +76,7 @@ def test_reading_offsets_omits_only_the_groups_of_a_failed_coordinator(brokers):
 
 
 def test_describe_returns_members_of_new_and_classic_groups(brokers):
-    new = coordinators.DescribeGroupsResponse.Group
+    new = ConsumerGroupDescribeResponse.Group
     other = ConsumerProtocolAssignment.TopicPartition
     topic = new.Member.One.Topic(topic_name="t", partitions=[1, 0])
     member = new.Member(

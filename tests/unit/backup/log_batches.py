@@ -5,7 +5,7 @@ import struct
 import cramjam
 from kafka.record import MemoryRecords, MemoryRecordsBuilder
 
-from messaging.backup.log import batches
+from messaging.kafka import batches
 
 
 def stored(first, records, codec=0, attributes=0, producer=-1):

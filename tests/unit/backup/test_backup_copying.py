@@ -6,17 +6,17 @@ import pytest
 from kafka.protocol.consumer import FetchRequest, FetchResponse
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.backup.log import batches
-from messaging.backup.log.brokers import Brokers, Ends, Layout
+from messaging.backup.log.brokers import Brokers, Ends
 from messaging.backup.rounds.records import Records
 from messaging.backup.store import Location, Point, Store, verify
-from messaging.kafka.model import PartitionMetadata, TopicMetadata
-from messaging.kafka.protocol import Address
+from messaging.kafka import batches
+from messaging.kafka.model import Broker, Metadata, PartitionMetadata, TopicMetadata
+from messaging.kafka.protocol import Node
 
 OUT_OF_RANGE = 1
-LAYOUT = Layout(
+LAYOUT = Metadata(
     cluster_id="c",
-    brokers={1: Address(host="127.0.0.1", port=1)},
+    brokers=(Broker(id=1, host="127.0.0.1", port=1),),
     topics={
         "t": TopicMetadata(name="t", partitions=(PartitionMetadata(id=0, leader=1, replicas=(1,), isr=(1,)),))
     },
@@ -35,13 +35,16 @@ class Leader(Brokers):
     def layout(self):
         return LAYOUT
 
+    def node(self, broker):
+        return Node(broker, self.ask)
+
     def view(self, broker):
         return LAYOUT
 
     def ends(self, layout, partitions):
         return {("t", 0): Ends(0, len(self.log), len(self.log))}
 
-    def ask(self, broker, request, response):
+    def ask(self, request, response):
         (asked,) = FetchRequest.decode(request.encode(), version=request.version).topics[0].partitions
         epoch = asked.last_fetched_epoch
         offset = asked.fetch_offset
@@ -109,8 +112,8 @@ class DamagedLeader(Leader):
 
     error = 0
 
-    def ask(self, broker, request, response):
-        answered = super().ask(broker, request, response)
+    def ask(self, request, response):
+        answered = super().ask(request, response)
         answer = answered.responses[0].partitions[0]
         intact = batch(2, 0, "c")
         answer.records = bytes(answer.records).replace(intact, intact[:-2] + b"b\0")

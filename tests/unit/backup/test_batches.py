@@ -3,8 +3,8 @@
 import pytest
 from kafka.record import MemoryRecords
 
-from messaging.backup.log import batches
 from messaging.backup.restore.schema_ids import NewIds
+from messaging.kafka import batches
 from tests.unit.backup.log_batches import prepared, read, stored
 
 SCHEMA_7 = b"\0\0\0\0\7data"

@@ -9,9 +9,9 @@ from kafka.record.legacy_records import LegacyRecordBatchBuilder
 
 from messaging.backup.archive import snapshot
 from messaging.backup.archive.archive import ArchiveError, ArchiveReader, ArchiveWriter
-from messaging.backup.log import batches, damage
 from messaging.backup.restore import points, source
 from messaging.backup.store import DamagedError, Location, Point, Span, Store, join, verify
+from messaging.kafka import batches, damage
 from tests.support.stores import batch
 from tests.unit.backup.log_batches import read
 

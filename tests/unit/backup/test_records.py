@@ -7,8 +7,9 @@ import pytest
 
 from messaging.backup.archive import records
 from messaging.backup.archive.archive import ArchiveReader, ArchiveWriter
-from messaging.backup.log import batches, reader
+from messaging.backup.log import reader
 from messaging.backup.log.brokers import Fetched
+from messaging.kafka import batches
 from messaging.kafka.protocol import NodeError
 from tests.unit.backup.log_batches import stored
 

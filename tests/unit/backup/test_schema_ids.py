@@ -5,8 +5,8 @@ import json
 import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.backup.log import batches
 from messaging.backup.restore.schema_ids import NewIds, SchemaIds, subjects_of
+from messaging.kafka import batches
 from tests.unit.backup.log_batches import prepared, read
 
 ORDER = json.dumps({"type": "record", "name": "Order", "fields": [{"name": "n", "type": "long"}]})

@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from messaging.backup.log import batches
 from messaging.backup.restore.source import Chunk, SavedLog, SavedTopic
+from messaging.kafka import batches
 from messaging.operations.recovery import plan
 from tests.support.stores import batch
 from tests.unit.backup.log_batches import read

@@ -6,7 +6,7 @@ import pytest
 from kafka.protocol import metadata
 
 from messaging.backup.log.brokers import Brokers
-from messaging.backup.log.connections import Connections
+from messaging.kafka.connections import Connections
 from messaging.kafka.protocol import Address, NodeError, UnknownRequestError
 
 KEY = ("t", 0)
@@ -20,8 +20,9 @@ def view(leader, epoch, *, brokers=(1, 2, 3), isr=(1, 2, 3), topics=("t",), clus
     )
     return Fields(
         cluster_id=cluster,
-        brokers=[Fields(node_id=number, host="broker", port=number) for number in brokers],
-        topics=[Fields(name=name, topic_id=name, partitions=[partition]) for name in topics],
+        controller_id=1,
+        brokers=[Fields(node_id=number, host="broker", port=number, rack=None) for number in brokers],
+        topics=[Fields(name=name, topic_id=name, error_code=0, partitions=[partition]) for name in topics],
     )
 
 
@@ -34,7 +35,7 @@ def layout(monkeypatch):
                 raise answer or NodeError("no answer")
             return answer
 
-        monkeypatch.setattr(Connections, "ask", ask)
+        monkeypatch.setattr(Connections, "_ask", ask)
         return Brokers(Fields(addresses=lambda _: [Address(host="broker", port=at) for at in known])).layout()
 
     return of

@@ -6,11 +6,11 @@ import pytest
 from typer.testing import CliRunner
 
 from messaging import waiting
-from messaging.admin.model import Group
 from messaging.admin.timed_reads import ReadError
 from messaging.cli import context
 from messaging.cli.main import app
 from messaging.errors import MessagingError
+from messaging.kafka.model import Group
 from tests.fakes.clock import Clock
 from tests.fakes.kafka_reader import FakeKafka
 

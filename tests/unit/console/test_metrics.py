@@ -4,9 +4,9 @@ import re
 from types import SimpleNamespace
 
 from messaging.admin.groups import MAX_GROUPS, GroupLag, PartitionLag
-from messaging.admin.model import Group, Member, Metadata, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.console.metrics import _of_cluster, _of_group, render, scrape
-from messaging.kafka.model import PartitionMetadata, TopicMetadata
+from messaging.kafka.model import Group, Member, Metadata, PartitionMetadata, TopicMetadata
 
 MARKS = Watermarks(low=2, high=10)
 PARTITIONS = (

@@ -8,9 +8,10 @@ from urllib.parse import quote
 
 import pytest
 
-from messaging.admin.model import ConfigEntry, Group, Member, ShareStart
+from messaging.admin.model import ConfigEntry
 from messaging.console.app import create_app
 from messaging.console.views import ConsoleCluster
+from messaging.kafka.model import Group, Member, ShareStart
 from messaging.kafka.progress_note import Progress
 
 EVIL = "<script>alert('x')</script>\"><img src=x onerror=alert(1)>"

@@ -5,10 +5,10 @@ from unittest.mock import Mock
 import pytest
 from typer.testing import CliRunner
 
-from messaging.admin.model import Group, Member
 from messaging.cli import context
 from messaging.cli.main import app
 from messaging.errors import MessagingError
+from messaging.kafka.model import Group, Member
 from messaging.operations import topic_settings
 from messaging.stack.connection import ClusterAccess, ClusterConnection
 

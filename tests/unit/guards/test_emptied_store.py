@@ -7,9 +7,10 @@ from uuid import UUID
 
 import pytest
 
-from messaging.backup.log.brokers import Brokers, Layout
+from messaging.backup.log.brokers import Brokers
 from messaging.backup.rounds.rounds import RoundOutcome, Rounds
 from messaging.backup.store.layout import point_name, topic_id
+from messaging.kafka.model import Metadata
 from messaging.services.backup import settings
 from messaging.services.backup.service import BackupProgram
 from messaging.services.settings_file import VARIABLE
@@ -22,7 +23,7 @@ TOPIC_ID = UUID(int=1)
 def start(store, monkeypatch, tmp_path_factory):
     """Returns a function that starts the service, always in the same container."""
     container = tmp_path_factory.mktemp("container")
-    layout = Layout(cluster_id="cluster", brokers={}, topics={}, ids={"orders": TOPIC_ID})
+    layout = Metadata(cluster_id="cluster", brokers={}, topics={}, ids={"orders": TOPIC_ID})
 
     def write_point(rounds, *_):
         save(rounds._store, cluster_id="cluster", topic_id=topic_id(TOPIC_ID))

@@ -8,10 +8,11 @@ from uuid import UUID
 import pytest
 
 from messaging import waiting
-from messaging.backup.log.brokers import Brokers, Layout
+from messaging.backup.log.brokers import Brokers
 from messaging.backup.rounds.rounds import Rounds
 from messaging.backup.store.layout import topic_id
 from messaging.errors import MessagingError
+from messaging.kafka.model import Metadata
 from messaging.security import client_settings
 from messaging.services.backup.service import BackupProgram
 from messaging.services.backup.settings import BackupProgramSettings
@@ -34,7 +35,7 @@ def test_the_service_writes_and_deletes_only_in_its_own_store(
 ):
     for _ in range(3):
         save(store, cluster_id="cluster", topic_id=topic_id(SAVED_ID))
-    layout = Layout(cluster_id=cluster_id, brokers={}, topics={}, ids={"orders": live_id})
+    layout = Metadata(cluster_id=cluster_id, brokers={}, topics={}, ids={"orders": live_id})
     copy = Mock(side_effect=MessagingError("Kafka is away"))
     monkeypatch.setattr(Brokers, "layout", lambda _: layout)
     monkeypatch.setattr(Rounds, "_round", copy)
@@ -57,7 +58,7 @@ def test_the_service_writes_and_deletes_only_in_its_own_store(
 def test_a_clock_that_jumps_ahead_expires_no_restore_point(store, monkeypatch):
     for _ in range(3):
         save(store, cluster_id="cluster", topic_id=topic_id(SAVED_ID))
-    layout = Layout(cluster_id="cluster", brokers={}, topics={}, ids={"orders": SAVED_ID})
+    layout = Metadata(cluster_id="cluster", brokers={}, topics={}, ids={"orders": SAVED_ID})
     monkeypatch.setattr(Brokers, "layout", lambda _: layout)
     monkeypatch.setattr(Rounds, "_round", Mock(side_effect=MessagingError("Kafka is away")))
     monkeypatch.setattr(time, "time", lambda: store.point(1).time / 1000)

@@ -15,8 +15,6 @@ from typer.testing import CliRunner
 from messaging.admin.backup_status import BackupStatus
 from messaging.admin.cluster import KafkaReader
 from messaging.backup.archive.archive import ArchiveReader
-from messaging.backup.log import batches
-from messaging.backup.log.brokers import Brokers
 from messaging.backup.restore import source
 from messaging.backup.rounds.rounds import Rounds
 from messaging.backup.store import Point, Span, expire, marks, verify
@@ -25,6 +23,8 @@ from messaging.conventions import cluster_ids, tokens
 from messaging.conventions.naming import Owner
 from messaging.conventions.recovered import Recovered
 from messaging.errors import MessagingError
+from messaging.kafka import batches
+from messaging.kafka.connections import Connections
 from messaging.kafka.protocol import Address, NodeError
 from messaging.operations.health import backup, diagnosis, old_site
 from messaging.operations.health.answers import Answers
@@ -213,7 +213,11 @@ def test_only_the_old_service_reports_the_mark_and_it_goes_on_saving(
     monkeypatch.setattr(KafkaReader, "addresses", addresses)
     monkeypatch.setattr("messaging.backup.rounds.own_brokers.read_view", read_view)
     monkeypatch.setattr(
-        Brokers, "ask", lambda _, broker, *__: SimpleNamespace(cluster_id=broker.host, brokers=[], topics=[])
+        Connections,
+        "_ask",
+        lambda _, broker, *__: SimpleNamespace(
+            cluster_id=broker.host, controller_id=1, brokers=[], topics=[]
+        ),
     )
     monkeypatch.setattr(Rounds, "_round", copy)
     access = client_settings.access({"bootstrap.servers": ",".join(f"{host}:1" for host in answering)})

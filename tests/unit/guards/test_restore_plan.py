@@ -6,7 +6,6 @@ from unittest.mock import Mock
 import pytest
 from confluent_kafka import KafkaError, KafkaException
 
-from messaging.admin.model import Group
 from messaging.backup import checkpoints
 from messaging.backup.log import writer
 from messaging.backup.restore import points
@@ -16,7 +15,8 @@ from messaging.backup.store import Gap
 from messaging.conventions.naming import OFFSETS_TOPIC
 from messaging.docker.docker_engine import DockerEngineError
 from messaging.errors import MessagingError
-from messaging.kafka.model import PartitionMetadata, TopicMetadata
+from messaging.kafka.connections import Connections
+from messaging.kafka.model import Group, PartitionMetadata, TopicMetadata
 from tests.support.stores import batch
 from tests.unit.guards.saved import MESSAGES, save
 
@@ -258,7 +258,7 @@ def test_restore_is_refused_if_the_cluster_gives_no_replica_to_brokers_that_are_
 
 def test_write_with_too_few_replicas_in_sync_says_how_to_continue(kafka, monkeypatch):
     answer = Mock(responses=[Mock(partition_responses=[Mock(error_code=19)])])
-    monkeypatch.setattr(writer.Brokers, "ask", lambda *_: answer)
+    monkeypatch.setattr(Connections, "_ask", lambda *_: answer)
     kafka.add_topic("orders")
 
     with pytest.raises(MessagingError, match=r"NotEnoughReplicas.*min\.insync.*same command again"):

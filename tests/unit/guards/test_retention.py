@@ -13,7 +13,8 @@ from messaging.components.moves import shrinking
 from messaging.conventions import tokens
 from messaging.conventions.naming import REPAIRING
 from messaging.errors import MessagingError
-from messaging.kafka import cluster, stored_messages, wanted_topics
+from messaging.kafka import cluster, configs, stored_messages, wanted_topics
+from messaging.kafka.model import Broker, Metadata, PartitionMetadata, TopicMetadata
 from messaging.kafka.protocol import NodeError
 from messaging.report import assemble
 from messaging.report.preview import Preview, Step
@@ -36,14 +37,15 @@ class Kafka(Brokers):
         self.partitions = [SimpleNamespace(topic="orders")]
 
     def configuration(self, address, kind, names, **options):
-        if kind == cluster.TOPIC:
+        if kind == configs.TOPIC:
             return {name: dict(self.orders) for name in names}
         return super().configuration(address, kind, names, **options)
 
     def metadata(self, *_, **__):
-        partition = SimpleNamespace(leader_id=1, partition_index=0)
-        topic = SimpleNamespace(name="orders", error_code=0, partitions=[partition])
-        return SimpleNamespace(brokers=[SimpleNamespace(node_id=1, host="localhost", port=1)], topics=[topic])
+        topic = TopicMetadata(
+            name="orders", partitions=(PartitionMetadata(id=0, leader=1, replicas=(1,), isr=(1,)),)
+        )
+        return Metadata(cluster_id="c", brokers=(Broker(id=1),), topics={"orders": topic})
 
     def ends(self, *_):
         if self.offsets is None:
@@ -57,7 +59,7 @@ def kafka(monkeypatch):
     for name in ("configuration", "configure", "own_settings", "check_cluster_id", "read_view"):
         monkeypatch.setattr(cluster, name, getattr(fake, name))
     monkeypatch.setattr(cluster, "settings_rejection", fake.tried)
-    monkeypatch.setattr(stored_messages, "call", fake.metadata)
+    monkeypatch.setattr(stored_messages.metadata, "read", fake.metadata)
     monkeypatch.setattr(stored_messages.replica_reads, "ends", fake.ends)
     monkeypatch.setattr(wanted_topics, "find", lambda address, *_, **__: existing(address, {"orders": 1}))
     monkeypatch.setattr(

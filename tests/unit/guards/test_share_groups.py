@@ -2,11 +2,11 @@
 
 import pytest
 
-from messaging.admin.model import Group, ShareStart
 from messaging.backup import share_groups
 from messaging.backup.restore import points
 from messaging.backup.restore.recent import History
 from messaging.backup.store import Notes
+from messaging.kafka.model import Group, ShareStart
 from messaging.operations.recovery import plan
 from tests.unit.guards.saved import MESSAGES, save
 

@@ -8,13 +8,14 @@ from uuid import UUID
 import pytest
 from typer.testing import CliRunner
 
-from messaging.backup.log.brokers import Brokers, Layout
+from messaging.backup.log.brokers import Brokers
 from messaging.backup.store import Notes
 from messaging.backup.store.layout import topic_id
 from messaging.backup.store.restores import TopicRestore
 from messaging.cli import context
 from messaging.cli.main import app
 from messaging.conventions.naming import OFFSETS_TOPIC
+from messaging.kafka.model import Metadata
 from messaging.stack import backup_limit
 from tests.support.stores import MINUTE
 from tests.unit.guards.saved import save
@@ -39,7 +40,7 @@ def backup(project, store, kafka, monkeypatch):
 
     def layout(_):
         topics = kafka.metadata(None).topics
-        return Layout(cluster_id="cluster", brokers={}, topics=topics, ids=dict.fromkeys(topics, ID))
+        return Metadata(cluster_id="cluster", brokers={}, topics=topics, ids=dict.fromkeys(topics, ID))
 
     kafka.add_topic(OFFSETS_TOPIC)
     monkeypatch.setattr(Brokers, "layout", layout)

@@ -5,8 +5,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from messaging.admin.acls import Acl
 from messaging.admin.alter import write_blocks
+from messaging.kafka.access import Acl
 from messaging.kafka.protocol import NodeError
 from tests.unit.guards.saved import MESSAGES, save
 

@@ -15,6 +15,7 @@ from kafka.protocol import admin, metadata, sasl
 
 from messaging.admin import coordinators
 from messaging.admin.timed_reads import Deadline
+from messaging.kafka import group_messages
 from messaging.kafka.protocol import (
     AccessError,
     Address,
@@ -143,11 +144,11 @@ def test_describing_groups_on_an_older_broker_uses_the_classic_request(broker):
 
 
 def test_a_request_that_a_release_lacks_is_not_sent(broker):
-    request = coordinators.DescribeGroupsRequest(
+    request = group_messages.ConsumerGroupDescribeRequest(
         group_ids=["billing"], include_authorized_operations=False, version=0
     )
     with pytest.raises(UnknownRequestError):
-        ask(broker.address(), request, coordinators.DescribeGroupsResponse)
+        ask(broker.address(), request, group_messages.ConsumerGroupDescribeResponse)
     assert broker.asked == [18]
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from messaging.admin.acls import Acl
 from messaging.errors import CommandError
+from messaging.kafka.access import Acl
 from messaging.operations import acls, kafka_tools
 
 CREDENTIAL = {"type": "kafka:index/userScramCredential:UserScramCredential", "inputs": {"username": "lost"}}

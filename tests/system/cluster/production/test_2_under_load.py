@@ -13,6 +13,7 @@ from confluent_kafka.admin import AdminClient
 
 from messaging.cluster.leadership import misplaced_leaders
 from messaging.kafka import cluster as kafka
+from messaging.kafka import configs
 from tests.support import harness
 from tests.support.cluster import (
     BROKERS,
@@ -88,7 +89,7 @@ def test_changing_a_dynamic_setting_restarts_no_broker(
     assert ids(shared_production) == before
     for number in (1, 2, 3):
         live = kafka.configuration(
-            broker(shared_production, number), kafka.BROKER, [str(number)], keys=list(wanted)
+            broker(shared_production, number), configs.BROKER, [str(number)], keys=list(wanted)
         )
         assert live[str(number)] == wanted
 

@@ -25,14 +25,14 @@ def kafka(monkeypatch):
     """One fake broker, which refuses the first ``refusals`` attempts to create the topic."""
     state = SimpleNamespace(refusals=0, partitions={}, settings=None)
 
-    def create(_address, size, settings, *, dry_run=False):
+    def create(_address, topic, *, dry_run=False):
         if state.refusals:
             state.refusals -= 1
             raise NodeError("Authorization failed")
         if not dry_run:
             state.partitions = {0: (1,)}
-            state.settings = settings
-            state.copies = size[1]
+            state.settings = topic.settings
+            state.copies = topic.replicas
 
     monkeypatch.setattr(canary_topic, "_create", create)
     monkeypatch.setattr(

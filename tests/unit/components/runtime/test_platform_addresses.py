@@ -22,7 +22,7 @@ def test_advertised_brokers_belong_to_a_cluster_but_not_other_names_of_its_ip(mo
     metadata = SimpleNamespace(brokers=[SimpleNamespace(host="broker-2.example", port=9093)])
     monkeypatch.setattr(platform_addresses, "stand_ins", set())
     monkeypatch.setattr(platform_addresses, "first_accessible", lambda known, **_: known[0])
-    monkeypatch.setattr(platform_addresses, "call", lambda *_, **__: metadata)
+    monkeypatch.setattr(platform_addresses.metadata, "read", lambda *_, **__: metadata)
     monkeypatch.setattr("socket.getaddrinfo", lambda *_, **__: [(0, 0, 0, "", ("192.0.2.1", 0))])
 
     assert OtherBrokers("shop.example:9092", None).has(parse(servers)) == belongs

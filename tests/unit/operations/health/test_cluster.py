@@ -3,7 +3,6 @@
 import socket
 import time
 from dataclasses import asdict, replace
-from functools import partial
 
 import pytest
 
@@ -390,7 +389,6 @@ def test_a_certificate_of_ones_own_counts_if_it_expires_before_the_generated_one
 @pytest.mark.parametrize(("listens", "kind"), [(True, "unknown"), (False, "unreachable")])
 def test_a_working_broker_is_unreachable_only_if_it_accepts_no_connection(monkeypatch, listens, kind):
     monkeypatch.setattr(cluster, "ANSWER_SECONDS", 0.05)
-    monkeypatch.setattr(cluster, "call", partial(cluster.call, timeout=0.05))
     with socket.create_server(("127.0.0.1", 0)) as busy:
         port = busy.getsockname()[1] if listens else CLOSED_PORT
         address = Address(host="127.0.0.1", port=port)

@@ -8,12 +8,12 @@ from unittest.mock import Mock
 import pytest
 
 from messaging.admin.groups import GroupLag, GroupList, PartitionLag
-from messaging.admin.model import Group, Watermarks
+from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import ReadError
 from messaging.cluster.findings import Severity
 from messaging.cluster.roll import NodeFacts
 from messaging.kafka import replica_reads
-from messaging.kafka.model import View
+from messaging.kafka.model import Group, View
 from messaging.kafka.protocol import Address, import_library
 from messaging.operations.health import access, checks, consumers, diagnosis, group_offsets
 from messaging.operations.health.answers import Answers, ExpiredOffsets, SurveyedNode

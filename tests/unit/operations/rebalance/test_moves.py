@@ -6,7 +6,7 @@ import pytest
 
 from messaging.cluster.roll import NodeContainer
 from messaging.errors import CommandError
-from messaging.kafka import cluster
+from messaging.kafka import cluster, configs
 from messaging.kafka.model import Broker, Partition, View
 from messaging.kafka.protocol import Address
 from messaging.operations.rebalance import moves as rebalance
@@ -43,7 +43,7 @@ class Brokers:
         )
 
     def configuration(self, address, kind, names, **_):
-        if kind == cluster.TOPIC:
+        if kind == configs.TOPIC:
             return {}
         return {name: {cluster.COPIES: self.default_replicas[address.port - 1]} for name in names}
 
@@ -123,8 +123,8 @@ def test_added_replica_is_throttled_like_a_moved_one(brokers):
         replicas for (topic, _), replicas in brokers.moved[0].items() if topic == "__consumer_offsets"
     ]
     assert sorted(after) == [1, 2, 3, 4]
-    assert (cluster.BROKER, {"4": RATE}) in brokers.configured
-    lists = next(changes for kind, changes in brokers.configured if kind == cluster.TOPIC)
+    assert (configs.BROKER, {"4": RATE}) in brokers.configured
+    lists = next(changes for kind, changes in brokers.configured if kind == configs.TOPIC)
     assert lists["__consumer_offsets"] == {
         "leader.replication.throttled.replicas": "0:1,0:2,0:3",
         "follower.replication.throttled.replicas": "0:4",

@@ -11,7 +11,8 @@ from typing import NamedTuple
 
 from crc32c import crc32c
 
-from messaging.backup.log import batches
+from messaging.kafka import batches
+from messaging.kafka.batch_header import CHECKED_FROM, MAGIC, SIZE, START, UNCOUNTED, checksum_of, end_of
 from messaging.kafka.model import PartitionId
 
 RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
@@ -19,14 +20,8 @@ CHECKSUM = "Kafka's checksum (CRC-32C) does not match"
 ORDER = "a batch's offsets are out of order"
 COMPRESSION = "a batch cannot be decompressed"
 
-_HEAD = struct.Struct(">qI4xBIxBi")
-"""Of a header: base offset, length, magic, checksum, low byte of the attributes, last offset delta."""
 _OLD_HEAD = struct.Struct(">8xIIB")
 """Of a message of Kafka before 0.11: length, CRC-32 and magic."""
-_HEADER_BYTES = 61
-_BEFORE_LENGTH = 12
-_CHECKED_FROM = 21
-_MAGIC = 2
 
 
 class DamagedRange(NamedTuple):
@@ -84,7 +79,7 @@ def of_response(data: bytes, start: int) -> Scan:
     """Check what a broker has returned from offset `start` on. Its last batch may be cut off."""
     stop = _intact_until(data, None)
     if _is_cut_off(data, stop):
-        has_base = len(data) - stop >= _BEFORE_LENGTH
+        has_base = len(data) - stop >= UNCOUNTED
         return Scan(data[:stop], [], struct.unpack_from(">q", data, stop)[0] if has_base else None)
     return _divided(data, _extents(data, unpacks=False), start, None)
 
@@ -104,22 +99,22 @@ def has_old_format(data: bytes) -> bool:
     if len(data) < _OLD_HEAD.size:
         return False
     length, checksum, magic = _OLD_HEAD.unpack_from(data)
-    return bool(magic < _MAGIC and zlib.crc32(data[_OLD_HEAD.size - 1 : _BEFORE_LENGTH + length]) == checksum)
+    return bool(magic < MAGIC and zlib.crc32(data[_OLD_HEAD.size - 1 : UNCOUNTED + length]) == checksum)
 
 
 def _intact_until(data: bytes, end: int | None) -> int:
     """Return the number of bytes before the first batch that is damaged or cut off. Builds no objects."""
     at = following = 0
     size = len(data)
-    last = size - _HEADER_BYTES
-    unpack = _HEAD.unpack_from
+    last = size - SIZE
+    unpack = START.unpack_from
     while at <= last:
-        base, length, magic, checksum, _, last_delta = unpack(data, at)
-        stop = at + _BEFORE_LENGTH + length
-        if stop > size or base < following or magic != _MAGIC or stop - at < _HEADER_BYTES:
+        base, length, _, magic, checksum, _, last_delta = unpack(data, at)
+        stop = at + UNCOUNTED + length
+        if stop > size or base < following or magic != MAGIC or stop - at < SIZE:
             break
         following = base + last_delta + 1
-        if crc32c(data[at + _CHECKED_FROM : stop]) != checksum or (end is not None and following > end):
+        if crc32c(data[at + CHECKED_FROM : stop]) != checksum or (end is not None and following > end):
             break
         at = stop
     return at
@@ -127,8 +122,7 @@ def _intact_until(data: bytes, end: int | None) -> int:
 
 def _is_cut_off(data: bytes, at: int) -> bool:
     """Return whether the bytes from `at` on are less than the batch that they begin."""
-    left = len(data) - at - _BEFORE_LENGTH
-    return left < 0 or struct.unpack_from(">I", data, at + 8)[0] > left
+    return end_of(data, at) > len(data)
 
 
 def _extents(data: bytes, *, unpacks: bool) -> list[_Extent]:
@@ -136,16 +130,16 @@ def _extents(data: bytes, *, unpacks: bool) -> list[_Extent]:
     extents: list[_Extent] = []
     at = 0
     while not _is_cut_off(data, at):
-        stop = at + _BEFORE_LENGTH + struct.unpack_from(">I", data, at + 8)[0]
-        if stop - at < _HEADER_BYTES:  # nothing says where the next batch begins
+        stop = end_of(data, at)
+        if stop - at < SIZE:  # nothing says where the next batch begins
             return [*extents, _Extent(at, len(data), fault=CHECKSUM)]
-        base, _, magic, checksum, attributes, last_delta = _HEAD.unpack_from(data, at)
+        base, _, _, magic, checksum, attributes, last_delta = START.unpack_from(data, at)
         fault = ORDER if base < 0 else ""
-        if magic != _MAGIC or crc32c(data[at + _CHECKED_FROM : stop]) != checksum:
+        if magic != MAGIC or checksum_of(data, at, stop) != checksum:
             fault = CHECKSUM
         elif unpacks:
             try:
-                batches.unpacked(attributes, data[at + _HEADER_BYTES : stop])
+                batches.unpacked(attributes, data[at + SIZE : stop])
             except batches.UnreadableError:
                 fault = COMPRESSION
         extents.append(_Extent(at, stop, base, base + last_delta + 1, fault))

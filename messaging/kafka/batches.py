@@ -17,28 +17,29 @@ from dataclasses import dataclass
 from typing import Any
 
 import cramjam
-from crc32c import crc32c
 from kafka.record import MemoryRecords
 from kafka.record.default_records import DefaultRecordBatch
 
-from messaging.backup.log import raw_records
-from messaging.backup.log.raw_records import ID_HEADERS, SCHEMA_HEADERS, Content
 from messaging.errors import MessagingError
+from messaging.kafka import raw_records
+from messaging.kafka.batch_header import (
+    BRIEF,
+    CODEC_AT,
+    COUNT_AT,
+    EXTENT,
+    LENGTH_AT,
+    PRODUCER_AT,
+    SIZE,
+    UNCOUNTED,
+    WHOLE,
+    sealed,
+)
+from messaging.kafka.raw_records import ID_HEADERS, SCHEMA_HEADERS, Content
 
 Headers = Sequence[tuple[str, bytes | None]]
 
-_HEAD = DefaultRecordBatch.HEADER_STRUCT
-_BRIEF = struct.Struct(">qI9xhiqq14xi")
-"""Of a header: base offset, length, attributes, last offset delta, first and highest timestamp, count."""
-_EXTENT = struct.Struct(">qI11xi")
-"""Of a header: base offset, length and last offset delta."""
-_BEFORE_LENGTH = DefaultRecordBatch.AFTER_LEN_OFFSET
 _CODEC = DefaultRecordBatch.CODEC_MASK
 _APPEND_TIME = DefaultRecordBatch.TIMESTAMP_TYPE_MASK
-_CODEC_AT = DefaultRecordBatch.ATTRIBUTES_OFFSET + 1
-_LENGTH_AT = 8
-_PRODUCER_AT = 43
-_COUNT_AT = 57
 _LARGE = 64 * 1024
 """A batch of at least this size is sent in a request of its own."""
 _MANY = 1000
@@ -79,13 +80,13 @@ class Batch:
 
     def records(self) -> Iterator[Any]:
         """Its records, as kafka-python reads them."""
-        plain = bytearray(self.data[: _HEAD.size])
-        plain[_CODEC_AT] &= ~DefaultRecordBatch.CODEC_MASK
+        plain = bytearray(self.data[:SIZE])
+        plain[CODEC_AT] &= ~DefaultRecordBatch.CODEC_MASK
         yield from DefaultRecordBatch(plain + self.content())
 
     def content(self) -> bytes:
         """Return the bytes of its records, uncompressed."""
-        return unpacked(self.head.attributes, self.data[_HEAD.size :])
+        return unpacked(self.head.attributes, self.data[SIZE:])
 
 
 def unpacked(attributes: int, packed: bytes) -> bytes:
@@ -154,21 +155,21 @@ def cut(batch: Batch, start: int, end: int) -> Iterator[Batch]:
         for offset, timestamp, body in raw_records.bodies(batch.content())
         if start <= head.base_offset + offset < end
     ]
-    content = bytearray(batch.data[: _HEAD.size]) + b"".join(kept)
-    content[_CODEC_AT] &= ~DefaultRecordBatch.CODEC_MASK
-    struct.pack_into(">i", content, _COUNT_AT, len(kept))
-    return split(_with_checksum(content) if kept else b"")
+    content = bytearray(batch.data[:SIZE]) + b"".join(kept)
+    content[CODEC_AT] &= ~DefaultRecordBatch.CODEC_MASK
+    struct.pack_into(">i", content, COUNT_AT, len(kept))
+    return split(sealed(content) if kept else b"")
 
 
 def _heads(data: bytes) -> Iterator[tuple[int, int, tuple[int, ...]]]:
-    """Yield where each complete batch begins and ends, and the fields of `_BRIEF`."""
+    """Yield where each complete batch begins and ends, and the fields of `BRIEF`."""
     at = 0
     size = len(data)
-    last = size - _BRIEF.size
-    unpack = _BRIEF.unpack_from
+    last = size - BRIEF.size
+    unpack = BRIEF.unpack_from
     while at <= last:
         head = unpack(data, at)
-        if (end := at + _BEFORE_LENGTH + head[1]) > size:
+        if (end := at + UNCOUNTED + head[1]) > size:
             return
         yield at, end, head
         at = end
@@ -178,11 +179,11 @@ def within(data: bytes, start: int, end: int) -> bytes:
     """Return a piece of a log with only its records from `start` to before `end`."""
     kept = []
     at = copied = 0
-    last = len(data) - _HEAD.size
-    unpack = _EXTENT.unpack_from
+    last = len(data) - SIZE
+    unpack = EXTENT.unpack_from
     while at <= last:
         base, length, last_delta = unpack(data, at)
-        following = at + _BEFORE_LENGTH + length
+        following = at + UNCOUNTED + length
         if base < start or base + last_delta >= end:
             kept.append(data[copied:at])
             copied = following
@@ -213,7 +214,7 @@ def pooled(data: bytes) -> Iterator[Batch]:
     content = bytearray()
     total = 0
     for at, end, (_, _, attributes, _, _, _, count) in _heads(data):
-        content += unpacked(attributes, data[at + _HEAD.size : end])
+        content += unpacked(attributes, data[at + SIZE : end])
         total += count
         if len(content) >= _LARGE:
             yield from split(_built(0, bytes(content), total, 0, 0))
@@ -249,7 +250,7 @@ def pieces(
                     yield from joined.flush()
                     yield whole, count
                     continue
-            content = data[at + _HEAD.size : end]
+            content = data[at + SIZE : end]
             if codec := attributes & _CODEC:
                 content = unpacked(codec, content)
             records = raw_records.only_body(content) if count == 1 else raw_records.bodies(content)
@@ -263,7 +264,7 @@ def _whole(batch: Batch, keys: Mapping[int, int], values: Mapping[int, int]) -> 
     """Return the batch without its producer, transaction and offset."""
     head = batch.head
     codec = head.compression_type
-    packed = batch.data[_HEAD.size :]
+    packed = batch.data[SIZE:]
     if keys or values:
         content = batch.content()
         if (changed := raw_records.with_new_ids(content, keys, values)) != content:
@@ -278,7 +279,7 @@ class _Joined:
         self._most = most
         self._ids = keys, values
         self._records: list[bytes] = []
-        self._size = _HEAD.size
+        self._size = SIZE
         self._codec = self._first = self._newest = 0
 
     def add(self, timestamp: int, body: Content, codec: int) -> Sequence[tuple[bytes, int]]:
@@ -302,9 +303,9 @@ class _Joined:
         if not (count := len(self._records)):
             return ()
         content = raw_records.with_new_ids(b"".join(self._records), *self._ids)
-        codec, packed = _packed(content, self._codec, self._most - _HEAD.size)
+        codec, packed = _packed(content, self._codec, self._most - SIZE)
         self._records.clear()
-        self._size = _HEAD.size
+        self._size = SIZE
         self._codec = 0
         return [(_built(codec, packed, count, self._first, self._newest), count)]
 
@@ -323,8 +324,8 @@ def _packed(content: Content, old_codec: int, most: int) -> tuple[int, bytes]:
 
 
 def _built(codec: int, packed: bytes, count: int, first_timestamp: int, max_timestamp: int) -> bytes:
-    head = _HEAD.pack(0, 0, -1, 2, 0, codec, count - 1, first_timestamp, max_timestamp, -1, -1, -1, count)
-    return _with_checksum(bytearray(head) + packed)
+    head = WHOLE.pack(0, 0, -1, 2, 0, codec, count - 1, first_timestamp, max_timestamp, -1, -1, -1, count)
+    return sealed(bytearray(head) + packed)
 
 
 def stored_at(offset: int, records: Sequence[tuple[int, Content]], codec: int) -> bytes:
@@ -332,22 +333,14 @@ def stored_at(offset: int, records: Sequence[tuple[int, Content]], codec: int) -
     first = records[0][0]
     content = b"".join(raw_records.framed(at, time - first, body) for at, (time, body) in enumerate(records))
     data = _built(*_packed(content, codec, _MOST), len(records), first, max(time for time, _ in records))
-    return struct.pack(">q", offset) + data[_LENGTH_AT:]
+    return struct.pack(">q", offset) + data[LENGTH_AT:]
 
 
 def signed(data: bytes, producer: int, sequence: int) -> bytes:
     """Return the batch with a producer's id and sequence number, by which Kafka recognizes duplicates."""
     content = bytearray(data)
-    struct.pack_into(">qhi", content, _PRODUCER_AT, producer, 0, sequence)
-    return _with_checksum(content)
-
-
-def _with_checksum(content: bytearray) -> bytes:
-    """Return the batch with its length and checksum."""
-    struct.pack_into(">i", content, _LENGTH_AT, len(content) - DefaultRecordBatch.AFTER_LEN_OFFSET)
-    checksum = crc32c(memoryview(content)[DefaultRecordBatch.ATTRIBUTES_OFFSET :])
-    struct.pack_into(">I", content, DefaultRecordBatch.CRC_OFFSET, checksum)
-    return bytes(content)
+    struct.pack_into(">qhi", content, PRODUCER_AT, producer, 0, sequence)
+    return sealed(content)
 
 
 def schema_header(headers: Headers, side: int) -> tuple[str, bytes | None] | None:

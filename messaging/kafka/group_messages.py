@@ -48,7 +48,7 @@ _GROUPS = _fields(
     "AssignmentEpoch int32, AssignorName string, Members []Member, AuthorizedOperations int32",
     Members=_MEMBERS,
 )
-DescribeGroupsRequest, DescribeGroupsResponse = _messages(
+ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse = _messages(
     69,
     "ConsumerGroupDescribe",
     "0",
