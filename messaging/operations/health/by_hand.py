@@ -6,8 +6,8 @@ from messaging.cluster.findings import Finding, ManualChange
 from messaging.config.broker_settings import are_forgotten, same
 from messaging.operations.health.answers import Answers
 from messaging.report import retention
+from messaging.report.by_hand import ALL_BROKERS
 
-ALL_BROKERS = "all brokers"
 _DURABILITY = frozenset(
     {
         "log.flush.interval.messages",

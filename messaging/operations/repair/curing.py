@@ -8,9 +8,9 @@ from messaging.errors import CommandError
 from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import NodeError
 from messaging.operations.health import checks
-from messaging.operations.health.by_hand import ALL_BROKERS
 from messaging.operations.health.diagnosis import diagnose
 from messaging.operations.repair import plan
+from messaging.report.by_hand import ALL_BROKERS
 from messaging.stack import Stack
 from messaging.stack.containers import HEALTHY_SECONDS, StackContainers
 from messaging.waiting import until
