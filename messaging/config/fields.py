@@ -86,6 +86,10 @@ class Fields:
         if key is not None or fault not in self._faults:  # a section may be opened twice
             self._faults.append(fault)
 
+    def given(self, key: str) -> object:
+        """A key's value as it is written; None if it is missing."""
+        return self._values.get(key)
+
     def refuse(self, key: str, problem: str) -> None:
         """Adds a fault if a key was given that belongs elsewhere."""
         if key in self._values:

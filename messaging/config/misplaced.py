@@ -6,13 +6,13 @@ Keys of providers, of Pulumi and of the user's own code pass.
 """
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 from messaging.config import keys
 from messaging.config.fields import Fault, Fields
-from messaging.config.rules import Key, ValueRule
+from messaging.config.rules import Key, ValueRule, is_valid
 from messaging.conventions import recovered
 from messaging.texts.slips import is_typo, squashed
 from messaging.texts.text import shell_word
@@ -23,6 +23,8 @@ _NAME = "NAME"
 """Stands for a name that the user chooses."""
 _OF_PROVIDERS = frozenset({"docker:host"})
 """A provider's key that is spelled like one of ours."""
+_WITHOUT_OUR_KEYS = ("kafka", "pulumi")
+"""Prefixes that are not the user's, and whose own keys are like none of ours."""
 _OF_STACK_FILES = ("config", "environment", "secretsprovider", "encryptedkey", "encryptionsalt")
 """Pulumi's own keys at the top of a stack's file. Those of a project's file are like none of ours."""
 _ENCRYPTED = "secure"
@@ -42,26 +44,31 @@ class Sorted:
 
 
 def sort(
-    name: str, project: Mapping[str, Any], stack: Mapping[str, Any], config: Mapping[str, object]
+    name: str,
+    stack_name: str,
+    project: Mapping[str, Any],
+    stack: Mapping[str, Any],
+    config: Mapping[str, object],
 ) -> Sorted:
     """Check the keys of a stack.
 
     Args:
         name: The project's name, which is the prefix of its keys.
+        stack_name: The stack that advised commands must change, whichever is selected.
         project: The content of Pulumi.yaml.
         stack: The content of the stack's file.
         config: The values that both files give the stack, by keys with prefix.
     """
     prefix = f"{name}:"
     own = {key.removeprefix(prefix): value for key, value in config.items() if key.startswith(prefix)}
-    sorter = _Sorter(own, name)
+    defaults = entries(project, name).keys() - entries(stack, name).keys()
+    sorter = _Sorter(own, name, stack_name, {*defaults, *(map(str, project.keys() - stack.keys()))})
     sorter.other_prefixes({key: value for key, value in config.items() if not key.startswith(prefix)})
     sorter.beside_config({key: value for key, value in stack.items() if key not in _OF_STACK_FILES})
     before = len(sorter.faults)
     sorter.beside_config({key: value for key, value in project.items() if key != "config"})
     of_project = sorter.faults[before:]
     sorter.finish()
-    defaults = entries(project, name).keys() - entries(stack, name).keys()
     of_project += [
         fault for fault in sorter.faults if (fault.written_as or prefix + fault.path[0]) in defaults
     ]
@@ -109,10 +116,14 @@ def _spelled(parts: Sequence[str]) -> list[_Path]:
     return []
 
 
-def _is_valid(rule: ValueRule, value: object) -> bool:
-    faults: list[Fault] = []
-    rule.read(Fields({"key": value}, faults, environment="prod"), "key", "")
-    return all(fault.is_missing for fault in faults)
+def _under_any_prefix(prefix: str, key: str, value: object) -> list[_Path]:
+    """The place of a key that is ours whatever its prefix. A plain word may be the user's own."""
+    places = _spelled(key.split("."))
+    if not places or prefix in _WITHOUT_OUR_KEYS:
+        return places
+    (place,) = places
+    is_section = isinstance(value, Mapping) and value and all((*place, name) in _RULES for name in value)
+    return places if is_section or place[1:] or not place[0].islower() else []
 
 
 def _below(values: object, path: _Path) -> object:
@@ -134,12 +145,16 @@ class _Sorter:
     fault calls it missing.
     """
 
-    def __init__(self, values: Mapping[str, object], project: str) -> None:
-        """``values`` are those with the project's prefix, by their keys without it."""
+    def __init__(
+        self, values: Mapping[str, object], project: str, stack: str, of_project: Container[str]
+    ) -> None:
+        """``values`` have the project's prefix, by keys without it. ``of_project`` are Pulumi.yaml's keys."""
         self.values: dict[str, Any] = _with_texts_as_keys(values)
         self.values.pop(recovered.KEY, None)
         self.faults: list[Fault] = []
         self._project = project
+        self._stack = stack
+        self._of_project = of_project
 
     def other_prefixes(self, config: Mapping[str, object]) -> None:
         """Look at the keys in ``config`` that have another prefix than the project's."""
@@ -156,6 +171,7 @@ class _Sorter:
                 places = _spelled([prefix, *key.split(".")]) or [
                     path for path in _RULES if path[:-1] == (prefix,) and is_typo(key, path[-1])
                 ]
+                places = places or _under_any_prefix(prefix, key, value)
             else:
                 continue
             self._refuse((name,), value, places, "has the wrong prefix", written_as=name)
@@ -234,7 +250,7 @@ class _Sorter:
                 # An indent was lost, and the key's section is there; or an indent was gained.
                 is_below = parent[: len(at)] == at and self._has(parent)
                 is_near = is_below or at[: len(parent)] == parent
-                rank = (_is_valid(rule, value), is_near, not self._has(place))
+                rank = (is_valid(rule, value), is_near, not self._has(place))
                 ranked.setdefault(rank, []).append(place)
         if not ranked and "." in name and at == ("cluster",):
             return [("cluster", "settings", name)]
@@ -266,13 +282,19 @@ class _Sorter:
             advice = f"Did you mean {places[0][-1]}? Rename it"
         else:
             ways = " or as ".join(f"`{self._as_yaml(place)}`" for place in places[:_MOST_PLACES])
-            advice = f"Write it in `config` as {ways}"
-            if len(path) == len(places) == 1 and places[0][1:] and why != _OUTSIDE:
+            old = written_as or f"{self._project}:{path[0]}"
+            is_of_project = old in self._of_project  # where a mapping would need another form
+            where = (
+                "Move it to the `config` of the stack's file," if is_of_project else "Write it in `config`"
+            )
+            advice = f"{where} as {ways}"
+            is_removable = not is_of_project and why != _OUTSIDE and old.count(":") == 1
+            if len(path) == len(places) == 1 and places[0][1:] and is_removable:
                 dotted = "".join(f'["{name}"]' if "." in name else f".{name}" for name in places[0])[1:]
-                old = shell_word(written_as or f"{self._project}:{path[0]}", "KEY")
+                stack = f"--stack {shell_word(self._stack, 'STACK')}"
                 advice += (
-                    f". Or run `pulumi config rm {old}` and "
-                    f"`pulumi config set --path '{self._project}:{dotted}' VALUE`"
+                    f". Or run `pulumi config rm {shell_word(old, 'KEY')} {stack}` and "
+                    f"`pulumi config set --path '{self._project}:{dotted}' VALUE {stack}`"
                 )
         self.faults.append(Fault(path, f"{why}. {advice}", written_as=written_as))
         if len(places) == 1 and _NAME not in places[0]:

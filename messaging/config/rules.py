@@ -2,15 +2,16 @@
 
 import itertools
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
-from messaging.config.fields import Fields, written
+from messaging.config.fields import Fault, Fields, written
 from messaging.texts import slips, spellings
 from messaging.texts.phrases import phrase
 from messaging.texts.slips import Meaning
+from messaging.texts.text import shown
 
 _LARGEST = 2**63 - 1
 
@@ -261,6 +262,10 @@ def section(*keys: Key, elsewhere: Mapping[str, str] | None = None) -> ValueRule
     """A mapping of known keys. `elsewhere` has the right key for names that people look for here."""
 
     def read_section(fields: Fields, key: str, _: Any) -> dict[str, Any]:
+        if isinstance(given := fields.given(key), str | int | float):
+            fields.refuse(
+                key, f"must be a mapping of keys, but is {shown(given)}. {_places_for(given, keys)}"
+            )
         below = fields.section(key)
         for name, right in (elsewhere or {}).items():
             below.refuse(name, f"cannot be set here. Use the key {right} instead")
@@ -269,6 +274,19 @@ def section(*keys: Key, elsewhere: Mapping[str, str] | None = None) -> ValueRule
     return ValueRule(
         "a mapping", read_section, object_schema(keys), keys, tidy=lambda value: tidied(value, keys)
     )
+
+
+def is_valid(rule: ValueRule, value: object) -> bool:
+    """Whether a rule accepts a value, apart from keys that it lacks."""
+    faults: list[Fault] = []
+    rule.read(Fields({"key": value}, faults, environment="prod"), "key", "")
+    return all(fault.is_missing for fault in faults)
+
+
+def _places_for(value: object, keys: Sequence[Key]) -> str:
+    """Says under which of a section's keys a value may be meant."""
+    names = [key.path for key in keys if is_valid(key.rule, value)] or [key.path for key in keys]
+    return f"Put it below the key that you mean: {', '.join(names)}"
 
 
 def mapping_of(rule: ValueRule, names: str = r"(?s).+", allowed: str = "name") -> ValueRule:

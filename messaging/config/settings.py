@@ -197,7 +197,7 @@ def _sources(root: Path, project: str, stack: str) -> Sources:
     """Return the configuration that Pulumi has passed, with the faults of keys that nothing would read."""
     project_file = read_yaml_strings(root / PROJECT_FILE)
     stack_file = read_yaml_strings(root / file_name(stack))
-    in_place = misplaced.sort(project, project_file, stack_file, _configuration(project))
+    in_place = misplaced.sort(project, stack, project_file, stack_file, _configuration(project))
     sources = Sources(in_place.values, root, stack, project)
     sources.add(file_name(stack), in_place.stack_faults)
     sources.add(PROJECT_FILE, in_place.project_faults)

@@ -22,7 +22,7 @@ REGISTRY = "schema.registry."
 _PROTOCOL = "security.protocol"
 _NAME = re.compile(r"[\w.\[\]/-]+", re.ASCII)
 _OF_PART = re.compile(
-    r"(?:(?:main\.|restore\.|global\.)?consumer|producer|admin|override|(?:key|value|header)\.converter"
+    r"(?:(?:main\.|restore\.|global\.)?consumer|producer|admin|override|ksql(?:\.streams)?|(?:key|value|header)\.converter"
     r"|listeners\.https|(?:source|target)\.cluster|confluent\.(?:monitoring\.interceptor|topic|license))\."
 )
 """The prefixes by which Streams, Connect and Confluent's plugins give a setting to one of their clients."""
@@ -109,6 +109,8 @@ def _meant(name: str, by_letters: Mapping[str, str]) -> str:
     letters = _letters(name)
     if endings := [ending for ending in by_letters if letters.endswith(ending)]:
         return by_letters[max(endings, key=len)]
+    if len(cut_short := [whole for whole in by_letters if whole.startswith(letters)]) == 1 and "." in name:
+        return by_letters[cut_short[0]]
 
     def similarity(other: str) -> float:
         return difflib.SequenceMatcher(None, other, letters).ratio()

@@ -72,7 +72,7 @@ class StackFiles:
 
         config = with_prefixes(self._project, self._stack)
         if self.project == PREFIX or f"{self.project}:environment" in config:
-            checked = misplaced.sort(self.project, self._project, self._stack, config)
+            checked = misplaced.sort(self.project, self.name, self._project, self._stack, config)
             by_file = {self.file.name: checked.stack_faults, PROJECT_FILE: checked.project_faults}
             reports = [
                 describe(file, faults, f"{self.project}:") for file, faults in by_file.items() if faults

@@ -18,6 +18,8 @@ _TOP = {key.path: key for key in CATALOGUE}
 
 def problem(fault: Fault, document: object) -> str:
     """The problem of a fault; for a key at the wrong level, with its right place."""
+    if by_stack := _settings_by_stack(fault.path, document):
+        return f"cannot differ by stack here. Each stack's value belongs at {by_stack}"
     if not fault.problem.startswith(UNKNOWN):
         return fault.problem
     *parents, name = fault.path
@@ -47,6 +49,17 @@ def indented(document: Mapping[str, Any]) -> Iterator[Fault]:
         for name, entry in entries.items() if isinstance(entries, Mapping) else ():
             if name in _TOP and not (isinstance(entry, Mapping) and "purpose" in entry):
                 yield Fault((section, name), f"is no entry. It belongs at {_at_top(name)}")
+
+
+def _settings_by_stack(path: Keys, document: object) -> str:
+    """The place for `settings: {dev: {…}}` and `settings: {NAME: {dev: …}}`; empty for any other key."""
+    value = document
+    for key in path:
+        value = value.get(key) if isinstance(value, Mapping) else None
+    if path[-2:-1] != ("settings",) or "environments" in path[:-2] or not isinstance(value, Mapping):
+        return ""
+    below = f"STACK.settings.{path[-1]}" if "." in path[-1] else f"{path[-1]}.settings"
+    return ".".join((*path[:-2], "environments", below))
 
 
 def _at_top(key: str) -> str:

@@ -58,6 +58,11 @@ def reports(tmp_path: Path, engine: object, configure: Configure) -> Reports:
         ({"security:profil": "tls"}, {}, TLS),
         ({"messaging:security.profile": "tls"}, {}, "--path 'messaging:security.profile'"),
         ({"messaging:profile": "tls"}, {}, TLS),
+        ({"security:profile": "tls"}, {}, "`pulumi config rm security:profile --stack dev`"),
+        ({"security:profile": "tls"}, {}, "VALUE --stack dev`"),
+        ({"kafka:instance": "blue"}, {}, "`messaging:instance: …`"),
+        ({"iot-platform:security": {"profile": "tls"}}, {}, "`messaging:security: …`"),
+        ({"dev:portOffset": 7}, {}, "`messaging:portOffset: …`"),
         ({"Messaging:security": {"profile": "tls"}}, {}, "`messaging:security: …`"),
         ({"messaging": {"portOffset": 7}}, {}, "with the prefix `messaging:`"),
         ({"messaging:cluster": {"log.roll.ms": 7}}, {}, "{settings: {log.roll.ms: …}}"),
@@ -79,6 +84,7 @@ def test_a_misplaced_key_of_the_project_is_reported_for_its_file(reports, projec
     for report in reports({}, **project):
         assert report.startswith("Pulumi.yaml has 1 fault")
         assert TLS in report
+        assert "config rm" not in report, "that command does not change Pulumi.yaml"
 
 
 def test_keys_of_providers_of_pulumi_and_of_users_pass(reports: Reports) -> None:
@@ -129,3 +135,13 @@ def test_a_kafka_setting_leads_to_our_key_with_its_value(load: Load) -> None:
 
     assert "messaging:cluster.minInsyncReplicas to 2" in message
     assert "messaging:cluster.replicationFactor to 4" in message
+
+
+@pytest.mark.parametrize(
+    ("section", "value", "key"), [("security", "TLS", "profile"), ("monitoring", True, "enabled")]
+)
+def test_a_value_in_place_of_its_section_is_told_its_key(load: Load, section, value, key) -> None:
+    message = refusal(load, **{section: value})
+
+    assert "1 fault" in message
+    assert f"you mean: {key}" in message

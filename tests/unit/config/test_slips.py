@@ -77,7 +77,9 @@ def plain(value: Any) -> Any:
 
 def read(document: dict[str, Any], *, of: tuple[Key, ...]) -> tuple[Any, list[tuple[Keys, str]]]:
     """The values of some sections, and the faults as they are printed."""
-    in_place = misplaced.sort("messaging", PROJECT, document, stack_files.with_prefixes(PROJECT, document))
+    in_place = misplaced.sort(
+        "messaging", "dev", PROJECT, document, stack_files.with_prefixes(PROJECT, document)
+    )
     faults = in_place.stack_faults
     given = {key.path: in_place.values[key.path] for key in of if key.path in in_place.values}
     values = plain(rules.read(Fields(given, faults, environment="prod"), of))

@@ -92,6 +92,7 @@ def test_stray_backslash_does_not_swallow_the_protocol():
         *("acks all", "topic=orders", "ssl.protocol=SSL", "ssl.crl.location=/c", "ssl.keystore.type=PEM"),
         *("producer.security.protocol=SSL", "ssl.endpoint.identification.algorithm=", "client.id=a"),
         *("basic.auth.credentials.source=USER_INFO", "security.providers=a", "sasl.kerberos.principal=a"),
+        "ksql.schema.registry.url=http://a",
     ],
 )
 def test_settings_that_no_command_needs_are_accepted(line):
@@ -115,7 +116,13 @@ def test_typo_of_a_setting_that_no_command_needs_is_not_corrected_to_another_set
 
 @pytest.mark.parametrize("name", [*CONNECTION, "schema.registry.url", "schema.registry.basic.auth.user.info"])
 def test_advice_for_a_slip_names_the_meant_setting(name):
-    slips = [name.title(), name.upper().replace(".", "_"), f"kafka.{name}", name[:-1], name[:-1] + "x"]
+    slips = [
+        name.title(),
+        name.upper().replace(".", "_"),
+        f"kafka.{name}",
+        name[:-1],
+        name[:-1] + "x",
+    ]
     for slip in slips:
         with pytest.raises(ClientSettingsError, match=f"write it as {re.escape(name)}="):
             parse(f"{slip}=value")
@@ -182,3 +189,8 @@ def test_a_file_in_latin1_is_refused_by_its_line_without_its_text(tmp_path):
         properties_file.read(file)
 
     assert SECRET not in str(refusal.value)
+
+
+def test_a_name_that_is_cut_short_is_refused_with_the_whole_one():
+    with pytest.raises(ClientSettingsError, match=r"write it as sasl\.username="):
+        parse("sasl.user=a")

@@ -7,7 +7,7 @@ import pytest
 
 from messaging.config import rules
 from messaging.streams.catalogue.keys import CATALOGUE, SETTINGS
-from messaging.streams.catalogue.loading import CatalogueReader
+from messaging.streams.catalogue.loading import CatalogueReader, plain_topic
 from tests.support import slips
 from tests.unit.streams.catalogues import ENTRY, TOPIC
 
@@ -109,3 +109,19 @@ def test_key_that_is_nearly_the_word_string_leads_to_it(given):
     meant = read({"streams": {"a": ENTRY}})[0]
 
     assert slips.corrected({"streams": {"a": ENTRY | {"key": given}}}, read) == [meant]
+
+
+@pytest.mark.parametrize(
+    ("settings", "place"),
+    [
+        ({"dev": {"retention.bytes": 5000}}, "environments.dev.settings"),
+        ({"retention.bytes": {"dev": 5000}}, "environments.STACK.settings.retention.bytes"),
+    ],
+)
+def test_settings_by_stack_at_another_level_are_told_their_place(settings, place):
+    sizes = {name: {"partitions": 1, "retention": "7d"} for name in ("dev", "prod")}
+    entry = {"owner": "lab", "purpose": "Bytes.", "environments": sizes, "settings": settings}
+
+    (problem,) = plain_topic("t", entry)[1]
+
+    assert f"belongs at topics.t.{place}" in problem
