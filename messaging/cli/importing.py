@@ -14,6 +14,7 @@ from messaging.operations.importing.topics import choose, find
 from messaging.stack.project import mapping
 from messaging.streams.catalogue import loading
 from messaging.streams.catalogue.keys import OWNER_HINT, OWNER_RULE
+from messaging.streams.model import Catalogue
 
 app = typer.Typer(add_completion=False)
 
@@ -52,6 +53,8 @@ def import_(
     folder = stack.folder / "schemas" if stack else None
     present = project_files.load_catalogue(folder)
     chosen = choose(cluster, present, pattern)
+    if pattern and not chosen and not choose(cluster, Catalogue(streams=()), pattern):
+        raise CommandError(f"no topic matches {pattern}. `messaging topic list` shows the cluster's topics")
     without = mapping(stack.config.get("kafka")).get("without") if stack and platform.is_existing else None
     environment = project_files.environment_of(stack, stack_name)
     with platform.registry_client() as registry:

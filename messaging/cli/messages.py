@@ -219,6 +219,8 @@ def produce(
             if not file and sys.stdin and sys.stdin.isatty():
                 note("one message a line; Ctrl-D ends")
             count = writer.write_lines(file)
+    if not count:
+        raise CommandError(f"nothing was written to {name}: {file or 'standard input'} has no message")
     consent.show_result(
         f"wrote {count} to {name}", f"would write {count} to {name}", topic=name, written=count
     )

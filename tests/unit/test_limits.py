@@ -15,6 +15,7 @@ from messaging.backup.archive import archive
 from messaging.config import existing_cluster
 from messaging.config.fields import Fields
 from messaging.errors import MessagingError
+from messaging.guardrails import exceptions
 from messaging.languages.avro import schema
 from messaging.messages.produce import input_lines
 from messaging.report import sources
@@ -24,7 +25,6 @@ from messaging.stack import project
 from messaging.texts import documents
 from messaging.texts.documents import load_json, read_json, read_yaml_with_lines
 from messaging.texts.text import MAX_FILE_BYTES, MAX_GENERATED_BYTES, MIB, LimitError, read_bytes, shown
-from policies.guardrails import exceptions
 
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(sys.executable).parent

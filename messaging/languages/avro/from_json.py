@@ -28,7 +28,14 @@ class JsonEncoder(Encoder):
 
 
 class NamedBranchEncoder(JsonEncoder):
-    """The same, but any value of a union may name its branch, as in Avro's own JSON: {"string": "hall"}."""
+    """The same, but any value of a union may name its branch, as in Avro's own JSON: {"string": "hall"}.
+
+    That JSON writes a decimal as its bytes, so a text that may be either is refused.
+    """
+
+    def _defined(self, type_: Mapping[str, Any]) -> Encode:
+        encode = super()._defined(type_)
+        return _saved_decimal(type_, encode) if scalars.is_decimal(type_) else encode
 
     def _branch_finder(self, types: list[Any]) -> Callable[[Any], tuple[str, Any]]:
         numbers = branch_numbers(types)

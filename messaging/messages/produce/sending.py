@@ -2,7 +2,7 @@
 
 import sys
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -26,6 +26,8 @@ _WAITING = 10_000
 _WAITING_BYTES = 32 * 1024 * 1024
 _BATCH = 1_000_000
 """Kafka's default limit for a batch, in bytes."""
+_BATCH_OVERHEAD = 70
+"""About the bytes that a batch with one message adds to it."""
 
 
 class TopicWriter:
@@ -83,7 +85,25 @@ class TopicWriter:
                 f"{outgoing.topic} takes. Raise the topic's retention, or give the records the present time: "
                 "`jq -c 'del(.timestamp)'`"
             )
-        return message | self._overrides
+        message |= self._overrides
+        if self._dry_run and self._settings.are_known:  # in a real run, the broker decides
+            _refuse_too_large(message, outgoing.topic, self._settings.largest)
+        return message
+
+
+def _refuse_too_large(message: Mapping[str, Any], topic: str, largest: int) -> None:
+    """Kafka's limit applies to a batch as the producer has compressed it."""
+    parts = [message["key"], message["value"], *(value for _, value in message.get("headers") or ())]
+    if sum(len(part or b"") for part in parts) + _BATCH_OVERHEAD <= largest:
+        return
+    import cramjam  # loaded late: few messages are that large
+
+    size = len(cramjam.snappy.compress_raw(b"".join(filter(None, parts)))) + _BATCH_OVERHEAD
+    if size > largest:
+        raise CommandError(
+            f"it has about {size} bytes when compressed, and {topic} takes {largest}. Raise the topic's "
+            "max.message.bytes, or write less"
+        )
 
 
 class TopicLimits(NamedTuple):
@@ -94,6 +114,8 @@ class TopicLimits(NamedTuple):
     needs_keys: bool
     oldest_ms: int
     """How old a message's timestamp may be."""
+    are_known: bool
+    """False if they are only Kafka's defaults."""
 
 
 def settings_of(cluster: KafkaReader, topic: str) -> TopicLimits:
@@ -103,7 +125,7 @@ def settings_of(cluster: KafkaReader, topic: str) -> TopicLimits:
     needs_keys = "compact" in settings.get("cleanup.policy", "")
     keeps_times = settings.get("message.timestamp.type") != "LogAppendTime"
     oldest = int(settings.get(age_limit.SETTING, sys.maxsize)) if keeps_times else sys.maxsize
-    return TopicLimits(int(settings.get("max.message.bytes", _BATCH)), needs_keys, oldest)
+    return TopicLimits(int(settings.get("max.message.bytes", _BATCH)), needs_keys, oldest, bool(settings))
 
 
 def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], largest: int = _BATCH) -> int:
@@ -135,12 +157,22 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
         failures.append(error)
         sent += 1
     finally:
-        producer.flush(SECONDS + 5)
+        try:
+            producer.flush(SECONDS + 5)
+        except KafkaException as error:  # a fatal one, after which no delivery is reported
+            raise CommandError(f"not all were written to {topic}: {_reason(error, topic)}") from None
     if failures:
         problem = failures[0]
-        reason = str(problem) if isinstance(problem, MessagingError) else error_text(problem)
+        reason = str(problem) if isinstance(problem, MessagingError) else _reason(problem, topic)
         raise CommandError(f"{sent - len(failures)} were written to {topic}, then: {reason}")
     return sent
+
+
+def _reason(error: KafkaException | KafkaError, topic: str) -> str:
+    cause = error.args[0] if isinstance(error, KafkaException) else error
+    if cause.code() in (KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.CLUSTER_AUTHORIZATION_FAILED):
+        return f"this user may not write to it. `messaging acl list --topic {topic}` shows who may"
+    return error_text(error)
 
 
 def producer_of(cluster: KafkaReader, largest: int, **more: Any) -> Producer:

@@ -14,10 +14,10 @@ def written(schema: Coder, value: Any) -> bytes:
     try:
         value = times.checked(value, schema.shape)
     except times.TimeError as error:
-        unit = f": it looks like {error.unit}" if error.unit else ""
+        meant = f": it looks like {error.unit}. If so, write {error.meant}" if error.unit else ""
         raise CommandError(
-            f"{error.problem}{unit}. Count from 1970 in the field's unit, or write ISO text: "
-            '"1970-01-21T12:00:00Z" for a timestamp, "2026-01-31" for a date'
+            f"{error.problem}{meant}. A number counts from 1970 in the field's unit. Any time or date can be "
+            "written as ISO text"
         ) from None
     # What `consume` prints goes first: {"string": "hall"} may be a map or a record.
     try:

@@ -32,11 +32,12 @@ _DIGITS = re.compile(r"[0-9]{1,20}(\.[0-9]{1,9})?")
 class TimeError(WireError):
     """A number would be stored as another time than was meant."""
 
-    def __init__(self, problem: str, for_devices: str, unit: str = "") -> None:
-        """`unit` is the one that the number probably has."""
+    def __init__(self, problem: str, for_devices: str, unit: str = "", meant: int = 0) -> None:
+        """`unit` is the one that the number probably has, and `meant` that time in the field's unit."""
         super().__init__(f"{problem}. {for_devices}")
         self.problem = problem
         self.unit = unit
+        self.meant = meant
 
 
 def checked(content: Any, message: Shape, unit: str = "") -> Any:
@@ -160,6 +161,7 @@ def _ticks(value: Any, ticks_per_ms: int, unit: str, path: str) -> Any:
             f"{path or 'it'} is {value}, which would be stored as a time {when}",
             f"If devices send {guess}, set mqtt.timeUnit: {guess}",
             guess,
+            round(Decimal(str(value)) * _NS_PER_UNIT[guess] / ns_per_tick),
         )
     if value * ns_per_unit >= _LAST_NS:
         raise TimeError(

@@ -136,7 +136,9 @@ def test_an_inspector_sees_everything_and_changes_nothing(secured, run_as, user,
     read = run_as(user, "messaging topic consume sensor-data --tail 1", check=False)
 
     assert ("celsius" in read.out) == may_read
-    assert run_as(user, "messaging topic produce sensor-data", text=f"{READING}\n", check=False).code
+    write = run_as(user, "messaging topic produce sensor-data", text=f"{READING}\n", check=False)
+    assert "may not write" in write.err
+    assert "KafkaException" not in write.err
     assert run_as(user, "messaging topic delete metrics --yes", check=False).code
     assert run_as(user, f"{reset} end", check=False).code
 

@@ -1,6 +1,8 @@
 """Encoding typed messages, and sending them to a slow broker."""
 
+import hashlib
 import json
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 import pytest
@@ -70,3 +72,18 @@ def test_large_messages_wait_for_a_slow_broker():
     cluster = SimpleNamespace(client=mock | QUEUE)
 
     assert sending.send(cluster, "t", ({"value": bytes(LARGE)} for _ in range(60))) == 60
+
+
+@pytest.mark.parametrize(
+    ("value", "fits"),
+    [(bytes(3000), True), (hashlib.shake_128().digest(3000), False)],
+    ids=["zeros", "noise"],
+)
+def test_a_dry_run_refuses_a_message_that_is_too_large_even_when_compressed(value, fits):
+    limit = SimpleNamespace(name="max.message.bytes", value="2000")
+    cluster = SimpleNamespace(topic_config=lambda *_: [limit])
+    outgoing = SimpleNamespace(topic="t", typed=lambda _: {"key": None, "value": value})
+    writer = sending.TopicWriter(cluster, outgoing, None, (), records=False, dry_run=True)
+
+    with nullcontext() if fits else pytest.raises(MessagingError, match="takes 2000"):
+        assert writer.write_one("") == 1

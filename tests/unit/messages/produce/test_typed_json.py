@@ -156,3 +156,17 @@ def test_arguments_and_output_are_utf8_under_an_ascii_locale():
     printed = subprocess.check_output([sys.executable, "-c", program, "Zoë"], env=ascii_only)
 
     assert printed.decode() == "Zoë 3\n"
+
+
+PRICE = ["null", {"type": "bytes", "logicalType": "decimal", "precision": 6, "scale": 2}]
+
+
+def test_a_decimal_in_avros_own_json_is_its_bytes_or_is_refused_if_it_may_be_a_number():
+    assert data(PRICE, {"bytes": "\x04\xd2"}) == data(PRICE, "12.34")
+    with pytest.raises(MessagingError, match="a number or its bytes"):
+        data(PRICE, {"bytes": "12"})
+
+
+def test_the_advice_for_a_time_in_another_unit_is_the_time_that_was_meant():
+    with pytest.raises(MessagingError, match=f"write {SECONDS}000\\."):
+        data(MILLIS, SECONDS)
