@@ -46,6 +46,7 @@ def test_an_entry_is_the_same_in_every_file(folder):
         (["./teams/*.yaml", "teams/b.yaml"], "b"),
         (["teams/*"], "bc"),
         (["teams/**"], "bcd"),
+        (["teams/**.yaml"], "bd"),  # `PurePath.full_match` would lose the topics in subfolders
         (["**/?.yaml"], "abd"),
         (["Teams/*.yaml"], ""),
     ],
