@@ -8,9 +8,10 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import Any
 
+from messaging.texts.spellings import rounded_duration
+
 _KIBI = 1024
 _SIZES = ("KiB", "MiB", "GiB", "TiB")
-_UNITS = (("day", 86_400), ("h", 3600), ("min", 60), ("s", 1))
 
 
 def number(value: int | None) -> str:
@@ -56,11 +57,7 @@ def ago(milliseconds: int | None, now: float) -> str:
     """Time from a timestamp (ms) to `now` (seconds since 1970); empty if it is unknown or in the future."""
     if milliseconds is None or (seconds := int(now - milliseconds / 1000)) < 0:
         return ""
-    for unit, length in _UNITS:
-        if seconds >= length:
-            count = seconds // length
-            return f"{count} {unit}{'s' if unit == 'day' and count > 1 else ''} ago"
-    return "just now"
+    return f"{rounded_duration(seconds)} ago" if seconds else "just now"
 
 
 def plain(value: Any) -> Any:

@@ -16,6 +16,7 @@ from typing import Any
 from messaging.admin import formats
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline
+from messaging.texts.spellings import rounded_duration
 
 FOLDER = Path("/etc/dashboards")
 WIDTH, HEIGHT = 600, 180
@@ -118,7 +119,7 @@ def format_value(value: float, unit: str) -> str:
     if unit in {"bytes", "Bps"}:
         return formats.size(int(value)) + ("/s" if unit == "Bps" else "")
     if unit == "s" and value >= _MINUTE:
-        return f"{value / _HOUR:.1f} h" if value >= _HOUR else f"{value / _MINUTE:.1f} min"
+        return rounded_duration(value)
     exact = value == int(value) or value >= 100  # noqa: PLR2004 - three digits say enough
     text = formats.number(round(value)) if exact else f"{value:.3g}"
     return text + (" s" if unit == "s" else _UNIT_SUFFIXES.get(unit, ""))

@@ -17,6 +17,7 @@ from messaging.report import by_hand, rights
 from messaging.report.changes import Change, ChangeReview, Impact, differences
 from messaging.report.drift import DriftOutcome, HealthFinding, outcome
 from messaging.report.preview import CREATE, DELETE, Diagnostic, Preview, Step, Violation, top
+from messaging.texts.spellings import DURATION_MS, format_amount
 from messaging.texts.text import counted, short_list, visible
 
 _MOST, _MOST_OF_CHANGES, _MOST_ROWS = 4_500, 16_000, 60
@@ -203,10 +204,7 @@ def _setting(name: str, old: Any, new: Any) -> str:
 
 
 def _duration(value: Any) -> Any:
-    if not re.fullmatch(r"[1-9]\d{0,18}", str(value)):
-        return value
-    units = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
-    return next(f"{int(value) // length}{unit}" for unit, length in units.items() if not int(value) % length)
+    return format_amount(int(value), DURATION_MS) if re.fullmatch(r"[1-9]\d{0,18}", str(value)) else value
 
 
 def _pair(old: Any, new: Any) -> str:

@@ -153,6 +153,7 @@ def shorter_keep(before: float, after: float, newest: float | None = None) -> st
 
 
 def _duration(seconds: float) -> str:
+    """Keep this spelling: users write it into the names of their overrides."""
     units = (("day", 86_400), ("hour", 3600), ("minute", 60), ("second", 1))
     return next(counted(int(seconds) // length, unit) for unit, length in units if not int(seconds) % length)
 

@@ -14,7 +14,7 @@ from messaging.registry.subject import Subject
 from messaging.streams.catalogue.editor import json_schema
 from messaging.streams.catalogue.keys import CATALOGUE, DEFAULTS, ENVIRONMENTS, SETTINGS
 from messaging.streams.model import Catalogue, StreamEntry
-from messaging.texts.spellings import DURATION_SECONDS, format_amount
+from messaging.texts.spellings import DURATION_MS, format_amount
 from messaging.texts.text import visible
 
 FOLDER = "docs/streams"
@@ -109,12 +109,9 @@ def _size(entry: StreamEntry, environment: str) -> str:
     )
     if kept is None:
         return f"{partitions}, the cluster's retention"
-    seconds, rest = divmod(int(kept), 1000)
-    if seconds < 0:
+    if int(kept) < 0:
         return f"{partitions}, forever"
-    if rest:
-        return f"{partitions}, {kept}ms"
-    return f"{partitions}, {format_amount(seconds, DURATION_SECONDS) or '0s'}"
+    return f"{partitions}, {format_amount(int(kept), DURATION_MS) or '0s'}"
 
 
 def _schema(subject: Subject) -> str:

@@ -8,6 +8,8 @@ from decimal import Decimal
 
 DURATION_SECONDS = {"s": 1, "m": 60, "h": 3_600, "d": 86_400}
 """The units in which durations are written."""
+DURATION_MS = {"ms": 1} | {unit: 1000 * length for unit, length in DURATION_SECONDS.items()}
+"""The same for Kafka's settings."""
 SIZE_MIB = {"m": 1, "g": 1024}
 """The units in which sizes are written."""
 
@@ -85,6 +87,14 @@ def format_amount(amount: int, units: Mapping[str, int]) -> str:
     """Write an amount in the largest unit that divides it; empty for 0."""
     unit = next(unit for unit in reversed(list(units)) if not amount % units[unit])
     return f"{amount // units[unit]}{unit}" if amount else ""
+
+
+def rounded_duration(seconds: float) -> str:
+    """Write a measured time in the largest unit that it has twice: ``90 s``, ``12 min``, ``2.5 h``."""
+    for unit, length, digits in (("days", _DAY, 1), ("h", 3_600, 1), ("min", 60, 0)):
+        if round(seconds / length, 1) >= 2:  # noqa: PLR2004
+            return f"{round(seconds / length, digits):g} {unit}"
+    return f"{max(seconds, 1):.0f} s"
 
 
 def moment(text: str) -> int | None:

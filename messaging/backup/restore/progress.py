@@ -7,12 +7,13 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
+from messaging.texts.spellings import rounded_duration
+
 log = logging.getLogger(__name__)
 
 EVERY_SECONDS = 10.0
 _AVERAGED = 6
 """The rate is that since so many reports ago."""
-_MINUTE = 60
 
 
 class Progress:
@@ -48,9 +49,9 @@ class Progress:
         if done >= self._total:
             return text
         if written == before:
-            return f"{text}, none in the last {duration(now - since)}"
+            return f"{text}, none in the last {rounded_duration(now - since)}"
         rate = (written - before) / (now - since)
-        return f"{text}, {rate:,.0f} a second, about {duration((self._total - done) / rate)} left"
+        return f"{text}, {rate:,.0f} a second, about {rounded_duration((self._total - done) / rate)} left"
 
 
 @contextmanager
@@ -71,11 +72,3 @@ def reported(report: Callable[[], str]) -> Iterator[None]:
     finally:
         ended.set()
         reporter.join()
-
-
-def duration(seconds: float) -> str:
-    """Return a rounded duration, such as ``40 s``, ``12 min`` or ``2.5 h``."""
-    if seconds < 2 * _MINUTE:
-        return f"{max(seconds, 1):.0f} s"
-    minutes = seconds / _MINUTE
-    return f"{minutes:.0f} min" if minutes < 2 * _MINUTE else f"{minutes / _MINUTE:.1f} h"

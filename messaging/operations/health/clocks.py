@@ -6,6 +6,7 @@ from messaging.cluster.data_folder import CLOCK_FILE
 from messaging.cluster.findings import Finding, Severity
 from messaging.docker.node_files import DATA_FOLDER
 from messaging.operations.health.answers import Answers
+from messaging.texts.spellings import rounded_duration
 
 KIND = "clock"
 JUMPED = "clock-jump"
@@ -16,7 +17,6 @@ _REFUSING_SECONDS = 3600
 """Beyond it, a broker refuses new certificates, and messages as coming from the future."""
 _RUNBOOK = "docs/runbooks.md#a-clock-is-wrong"
 _SET = f"`timedatectl set-ntp true` there sets it; see {_RUNBOOK}"
-_UNITS = (("days", 86400), ("hours", 3600), ("minutes", 60), ("seconds", 1))
 
 Bounds = tuple[float, float]
 """The least and the most seconds by which a clock is ahead of this machine's."""
@@ -103,5 +103,4 @@ def _ahead(clock: Bounds, reference: Bounds) -> float:
 
 
 def _difference(ahead: float) -> str:
-    unit, length = next((unit, length) for unit, length in _UNITS if round(abs(ahead) / length, 1) >= 2)  # noqa: PLR2004
-    return f"{abs(ahead) / length:.0f} {unit} {'ahead of' if ahead > 0 else 'behind'}"
+    return f"{rounded_duration(abs(ahead))} {'ahead of' if ahead > 0 else 'behind'}"

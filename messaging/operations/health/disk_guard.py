@@ -22,6 +22,7 @@ from messaging.stack import Stack
 from messaging.stack import state as states
 from messaging.stack.state import DockerObject
 from messaging.stack.state_file import operator_url
+from messaging.texts.spellings import rounded_duration
 from messaging.texts.text import visible
 
 _UNCHECKED_SECONDS = 60
@@ -138,8 +139,8 @@ def _culprits(status: Mapping[str, Any]) -> str:
     if not _has_grown_much(status):
         return ""
     growing = status["growing"]
-    minutes = max(1, round(growing["seconds"] / 60))
-    topic = f"the topic {growing['topic']} has grown by {formats.size(growing['bytes'])} in {minutes} min"
+    period = rounded_duration(growing["seconds"])
+    topic = f"the topic {growing['topic']} has grown by {formats.size(growing['bytes'])} in {period}"
     return f"{topic}, and {_writer(status)}"
 
 

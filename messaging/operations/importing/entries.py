@@ -16,10 +16,9 @@ from messaging.streams import age_limit
 from messaging.streams.catalogue import loading
 from messaging.streams.catalogue.keys import ENVIRONMENTS, INHERITABLE, NO_QUEUE, SETTING_NAMES, STRING_KEY
 from messaging.streams.model import topics
-from messaging.texts.spellings import DURATION_SECONDS
+from messaging.texts.spellings import DURATION_MS, format_amount
 
 _CLEANUP, _, _MIN_INSYNC, _RETENTION, _AGE_LIMIT = INHERITABLE
-_SECOND_MS = 1000
 _LEAST_INSYNC = 2
 _LEAST_RETENTION_MS = 86_400_000
 
@@ -120,11 +119,8 @@ def _duration(milliseconds: int) -> str:
     """Return a time as a value of `retention`; empty if that key cannot express it."""
     if milliseconds == FOREVER:
         return "forever"
-    for unit, seconds in reversed(DURATION_SECONDS.items()):
-        count, rest = divmod(milliseconds, seconds * _SECOND_MS)
-        if not rest and re.fullmatch(RETENTION.schema["pattern"], f"{count}{unit}"):
-            return f"{count}{unit}"
-    return ""
+    text = format_amount(milliseconds, DURATION_MS)
+    return text if re.fullmatch(RETENTION.schema["pattern"], text) else ""
 
 
 def _plain(value: str) -> int | bool | str:

@@ -9,7 +9,6 @@ from typing import Any
 from messaging.admin import formats
 from messaging.backup.restore import estimate
 from messaging.backup.restore.estimate import Estimate
-from messaging.backup.restore.progress import duration
 from messaging.backup.restore.recent import Cut, History, Share
 from messaging.backup.store import Point, Store, marks
 from messaging.conventions import history
@@ -20,6 +19,7 @@ from messaging.operations.recovery.disks import Disk, Folders
 from messaging.stack.engines import DockerEngine
 from messaging.stack.recovery import Recovery, RecoveryOptions
 from messaging.texts import spellings
+from messaging.texts.spellings import rounded_duration
 from messaging.texts.text import short_list
 
 _SUGGESTED = "1h"
@@ -67,8 +67,8 @@ class Extent:
         if self.given:
             yield from self._account()
         ways = [
-            f"{duration(self.everything.seconds)} for everything",
-            f"{duration(self.recent.seconds)} with --recent {self.given or _SUGGESTED}",
+            f"{rounded_duration(self.everything.seconds)} for everything",
+            f"{rounded_duration(self.recent.seconds)} with --recent {self.given or _SUGGESTED}",
         ]
         chosen, other = reversed(ways) if self.given else ways
         yield "duration", f"the restore takes about {chosen} ({other}). Deploying adds a few minutes"

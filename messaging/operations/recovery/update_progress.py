@@ -3,7 +3,7 @@
 import re
 import time
 
-from messaging.backup.restore.progress import duration
+from messaging.texts.spellings import rounded_duration
 from messaging.texts.text import counted, short_list
 
 _STEP = re.compile(r"\W*(?P<type>\w\S*:\S+) (?P<name>\S+) (?:creat|updat|delet|replac)(?P<tense>ing|ed)\b")
@@ -28,5 +28,5 @@ class UpdateProgress:
         steps = self._is_done.copy()
         waiting = [name for (_, name), is_done in steps.items() if not is_done]
         done = counted(sum(steps.values()), "resource")
-        text = f"after {duration(time.monotonic() - self._began)}: {done} done"
+        text = f"after {rounded_duration(time.monotonic() - self._began)}: {done} done"
         return f"{text}, waiting for {short_list(waiting, shown=3)}" if waiting else text

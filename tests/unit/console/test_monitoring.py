@@ -96,8 +96,8 @@ def test_monitoring_page_does_not_exist_without_prometheus(kafka):
     [
         (0.154, "percentunit", "15%"),
         (2048, "Bps", "2.0 KiB/s"),
-        (90, "s", "1.5 min"),
-        (7200, "s", "2.0 h"),
+        (90, "s", "90 s"),
+        (7200, "s", "2 h"),
         (12.345, "cps", "12.3/s"),
         (3, "short", "3"),
         (0.0123, "ms", "0.0123 ms"),

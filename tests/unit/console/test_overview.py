@@ -139,5 +139,5 @@ def test_numbers_sizes_and_times_are_formatted_readably():
         str(2**62),
     ]
     ages = [formats.ago(1_000_000_000, 1_000_000 + seconds) for seconds in (0, 59, 3600, 200_000, -5)]
-    assert ages == ["just now", "59 s ago", "1 h ago", "2 days ago", ""]
+    assert ages == ["just now", "59 s ago", "60 min ago", "2.3 days ago", ""]
     assert formats.plain(Watermarks(low=1, high=3)) == {"low": 1, "high": 3, "count": 2}

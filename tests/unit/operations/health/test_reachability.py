@@ -247,4 +247,4 @@ def test_broker_whose_clock_is_behind_is_not_reported_for_the_certificate_that_i
     report = judge(containers=clocks(0, -7200, 0), others=others)
 
     assert of_nodes(report) == [("kafka-2", "clock", "")]
-    assert "2 hours behind" in report.findings[0].cause
+    assert "2 h behind" in report.findings[0].cause
