@@ -35,32 +35,56 @@ def test_secrets_come_from_an_environment_and_go_to_no_pushed_branch(file):
             assert ("environment" in job, runs_branches) == (True, False), name
 
 
-@needs("bash")
-@pytest.mark.parametrize(
-    "failing",
-    [
-        "",
-        "make test",
-        "make lint-node",
-        "python -m tests.runner ci",
-        "python -m tests.runner gate --changed v1",
-    ],
-)
-def test_ci_run_fails_if_lint_tests_or_proofs_fail(tmp_path, failing):
-    script = f'#!/bin/sh\ncall="$(basename "$0") $*"\necho "$call"\n[ "$call" != "{failing}" ]\n'
-    for name in ("bin/make", "bin/python", ".ci/preview", ".venv/bin/python"):
-        (tmp_path / name).parent.mkdir(exist_ok=True, parents=True)
-        (tmp_path / name).write_text(script)
-        (tmp_path / name).chmod(0o755)
-    shutil.copy(ROOT / ".ci" / "run", tmp_path / ".ci")
-    (tmp_path / ".site.yaml").write_text("imageSource: registry\n")
-    path = f"{tmp_path / 'bin'}:{os.environ['PATH']}"
-    environment = {"PATH": path, "PYTHON": "python", "HOME": str(tmp_path), "BASE": "v1"}
+PROOFS = "python -m tests.runner gate --changed v1"
+LINT = "make --assume-old=test-host lint-node"
+CALLS = [
+    "make check",
+    "make site",
+    "make tools",
+    "make test",
+    "python -m tests.runner ci",
+    LINT,
+    "preview",
+    PROOFS,
+]
 
-    done = subprocess.run(
-        [tmp_path / ".ci" / "run"], env=environment, text=True, capture_output=True, check=False
+
+def run_gate(folder, script):
+    """Runs `.ci/run` with programs that print their call, which is in `$call`, and then run this script."""
+    program = f'#!/bin/sh\ncall="$(basename "$0") $*"\ncall=${{call%% prod *}}\necho "$call"\n{script}\n'
+    for name in ("bin/make", "bin/python", ".ci/preview", ".venv/bin/python"):
+        (folder / name).parent.mkdir(exist_ok=True, parents=True)
+        (folder / name).write_text(program)
+        (folder / name).chmod(0o755)
+    shutil.copy(ROOT / ".ci" / "run", folder / ".ci")
+    (folder / ".site.yaml").write_text("imageSource: registry\n")
+    path = f"{folder / 'bin'}:{os.environ['PATH']}"
+    variables = {"PATH": path, "PYTHON": "python", "HOME": str(folder), "BASE": "v1"}
+    return subprocess.run(
+        [folder / ".ci" / "run"], env=variables, text=True, capture_output=True, check=False, timeout=60
     )
 
-    assert done.returncode == bool(failing), done.stdout + done.stderr
-    calls = [line for line in done.stdout.splitlines() if not line.startswith("==")]
-    assert calls[-1] == (failing or "python -m tests.runner gate --changed v1"), "it stops at a failure"
+
+@needs("bash")
+@pytest.mark.parametrize("failing", CALLS)
+def test_ci_run_fails_with_any_phase_and_shows_the_output_of_all_that_began(tmp_path, failing):
+    done = run_gate(tmp_path, f'echo "$call" >>began\n[ "$call" != "{failing}" ]')
+
+    assert done.returncode == 1, done.stdout + done.stderr
+    shown = [line for line in done.stdout.splitlines() if line in CALLS]
+    assert failing in shown
+    assert sorted(shown) == sorted(
+        line for line in (tmp_path / "began").read_text().splitlines() if line in CALLS
+    )
+    assert (PROOFS in shown) == (failing in {LINT, "preview", PROOFS}), "it stops at a failure"
+
+
+@needs("bash")
+@pytest.mark.parametrize(("first", "second"), [("make check", "make tools"), (LINT, PROOFS)])
+def test_ci_run_passes_after_all_phases_of_which_some_run_at_the_same_time(tmp_path, first, second):
+    os.mkfifo(tmp_path / "meeting")
+
+    done = run_gate(tmp_path, f'case $call in "{first}") cat meeting;; "{second}") echo >meeting;; esac')
+
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert sorted(line for line in done.stdout.splitlines() if line in CALLS) == sorted(CALLS)
