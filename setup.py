@@ -43,7 +43,6 @@ ENTRIES = (
     *(
         "messaging.components.mocks",
         "messaging.components.program",
-        "messaging.components.standalone",
         "messaging.guardrails.levels",
         "messaging.guardrails.pack",
         "messaging.machine.locked",
@@ -53,7 +52,7 @@ ENTRIES = (
     "messaging.client.testing",
     *(module for entry in service_table.SERVICES for module in (entry.program, entry.health) if module),
     "messaging.services.store_check",
-    *("messaging.operations.drift", "messaging.report.presumed", "messaging.report.redact"),
+    "messaging.operations.drift",
     *(
         "messaging.plugins.cli",
         "messaging.wrapper.command",

@@ -7,7 +7,6 @@ For your own program:
 * ``Client``: an application's ACLs, login and addresses. See ``ClientArgs``.
 * ``SharedPlatform``: the platform of another stack, on which a team declares its streams.
 * ``mocks.Mocks``: runs your program in unit tests, without Docker or Kafka.
-* ``standalone.Standalone``: superseded by ``KafkaPlatform``, and kept for existing programs.
 
 The parts that ``KafkaPlatform`` puts together, by module:
 

@@ -145,11 +145,6 @@ class KafkaCluster(pulumi.ComponentResource):
         servers = ",".join(args.topology.external_bootstrap)
         self.register_outputs({"bootstrapServers": servers, **args.topology.dns_outputs})
 
-    @property
-    def asked(self) -> dict[str, Any]:
-        """The former name of :attr:`connection_inputs`."""
-        return self.connection_inputs
-
     def _declare_nodes(
         self, name: str, args: KafkaClusterArgs, nodes: Sequence[GateNode], drain: Sequence[pulumi.Resource]
     ) -> list[docker.Container]:

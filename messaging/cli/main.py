@@ -78,12 +78,6 @@ class _All(Commands):
                 raise CommandError(unfinished.instead_of_update(str(error))) from None
             raise
 
-    def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
-        """Translate ``--json`` of earlier releases."""
-        end = args.index("--") if "--" in args else len(args)
-        translated = ["--output=json" if word == "--json" else word for word in args[:end]]
-        return super().parse_args(ctx, [*translated, *args[end:]])
-
 
 app = typer.Typer(name="messaging", cls=_All, no_args_is_help=True, pretty_exceptions_enable=False)
 

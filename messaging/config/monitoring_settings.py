@@ -9,10 +9,6 @@ from messaging.conventions.naming import INSTANCE_RULE
 from messaging.texts.phrases import phrase, stack_key
 
 SECRETS = "receiverSecrets"
-NO_CANARY_IMAGE = (
-    "the canary does not run, because this machine has built no image for it. Name one in "
-    "messaging:images.services, or set messaging:canary.enabled to false"
-)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -67,19 +63,11 @@ def read_monitoring(
 
 
 def read_canary(
-    section: Section,
-    config: Fields,
-    monitoring: MonitoringSettings | None,
-    *,
-    is_existing: bool,
-    has_image: bool,
+    section: Section, config: Fields, monitoring: MonitoringSettings | None, *, is_existing: bool
 ) -> bool:
-    """Read ``canary``: whether it runs. By default it does wherever monitoring runs.
-
-    A stack that names all images of an earlier release has none for the canary, and must still deploy.
-    """
+    """Read ``canary``: whether it runs. By default it does wherever monitoring runs."""
     if not config.section("canary").has_value("enabled"):
-        return monitoring is not None and has_image
+        return monitoring is not None
     if section["enabled"] and is_existing and not monitoring:
         problem = "is true, but beside kafka.brokers only Prometheus reads it. Set monitoring.enabled, too"
         config.fault("canary.enabled", problem)

@@ -30,7 +30,7 @@ from messaging.config import (
 )
 from messaging.config.backup_settings import BackupSettings, read_backup
 from messaging.config.cluster_settings import Java, OwnClusterSettings, read_java_memory
-from messaging.config.disk_guard_settings import NO_GUARD_IMAGE, DiskGuardSettings, read_disk_guard
+from messaging.config.disk_guard_settings import DiskGuardSettings, read_disk_guard
 from messaging.config.environments import DeploymentSettings
 from messaging.config.existing_cluster import BACKUP, MONITORING, MQTT, UI_PRODUCT, ExistingClusterSettings
 from messaging.config.fields import Fields, Section
@@ -38,7 +38,6 @@ from messaging.config.hosts import Host, is_loopback, read_hosts
 from messaging.config.image_settings import Images, read_images, registry_proxy
 from messaging.config.keys import AWS_IAM, CONSOLE, KAFKA_UI, LOCAL
 from messaging.config.monitoring_settings import (
-    NO_CANARY_IMAGE,
     SECRETS,
     MonitoringSettings,
     read_canary,
@@ -241,11 +240,8 @@ def read(sources: Sources) -> Settings:
     }
     is_off = bool(existing) and not existing_cluster.is_given(config, MONITORING)
     monitoring = read_monitoring(values["monitoring"], values[SECRETS], config, is_off=is_off)
-    has_image = source != LOCAL or bool(values["images"][keys.SERVICES] or site["images"][CONSOLE])
-    has_canary = read_canary(
-        values["canary"], config, monitoring, is_existing=bool(existing), has_image=has_image
-    )
-    disk_guard = None if existing else read_disk_guard(values["diskGuard"], config, has_image=has_image)
+    has_canary = read_canary(values["canary"], config, monitoring, is_existing=bool(existing))
+    disk_guard = None if existing else read_disk_guard(values["diskGuard"])
     is_secret = sources.is_secret("security")
     security = read_security(values["security"], config, root, is_secret=is_secret)
     transition = values["listeners"]["transition"]
@@ -333,8 +329,6 @@ def read(sources: Sources) -> Settings:
     _check_together(settings, config)
     if report := sources.report():
         raise SettingsError(report)
-    if not has_image:
-        _warn_without_image(settings, values, config)
     return settings
 
 
@@ -354,14 +348,6 @@ def _check_together(settings: Settings, config: Fields) -> None:
         problem := exposure.plain_store_problem(settings.backup.store.endpoint, overrides)
     ):
         config.fault("backup.endpoint", problem)
-
-
-def _warn_without_image(settings: Settings, values: Section, config: Fields) -> None:
-    """Warns of the services that would run by default."""
-    if settings.monitoring and not config.section("canary").has_value("enabled"):
-        pulumi.warn(NO_CANARY_IMAGE)
-    if values["diskGuard"]["enabled"] and not (settings.existing or settings.disk_guard):
-        pulumi.warn(NO_GUARD_IMAGE)
 
 
 def read_ui(

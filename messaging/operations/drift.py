@@ -42,7 +42,7 @@ def findings(stack: str) -> list[dict[str, Any]]:
 def _health(stack: str, platform: str) -> list[dict[str, Any]]:
     arguments = [
         "health",
-        "--json",
+        "--output=json",
         "--timeout",
         "20",
         "--stack",

@@ -39,12 +39,12 @@ def read_events(events: str, exit_code: int = 0) -> Preview:
 
 
 def read_faults(file: Path) -> list[HealthFinding]:
-    """Read the findings from the output of `messaging health --json`, without those that are only hints."""
+    """Read the findings from the output of `messaging health -o json`, without those that are only hints."""
     try:
         faults = list(map(HealthFinding.of_json, load_json(read_text(file, MAX_GENERATED_BYTES))["findings"]))
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise EventsError(
-            f"{file} does not hold the findings of `messaging health --json`: {error}"
+            f"{file} does not hold the findings of `messaging health -o json`: {error}"
         ) from None
     return [fault for fault in faults if fault.status != "healthy"]
 

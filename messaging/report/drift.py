@@ -38,7 +38,7 @@ _NO_DRIFT = {
 
 @dataclass(frozen=True, kw_only=True)
 class HealthFinding:
-    """A finding, as `messaging health --json` gives it."""
+    """A finding, as `messaging health -o json` gives it."""
 
     kind: str
     subject: str

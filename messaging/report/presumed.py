@@ -1,11 +1,9 @@
 """A state as if a plan had been carried out, for checks that compare new inputs with old ones.
 
-``python -m messaging.report.presumed EVENTS STATE_FILE`` writes it into the state of a temporary stack.
 Nothing in it is protected, because only the real state knows what is.
 """
 
 import json
-import sys
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -45,14 +43,9 @@ def _as_created(state: dict[str, Any]) -> dict[str, Any]:
     return kept
 
 
-def main(events: str, state: str) -> None:
+def write_state(events: Path, state: Path) -> None:
     """Writes the resources from the events into a new stack's state."""
-    file = Path(state)
-    document = json.loads(file.read_text(encoding="utf-8"))
-    lines = read_text(Path(events), MAX_GENERATED_BYTES).splitlines()
+    document = json.loads(state.read_text(encoding="utf-8"))
+    lines = read_text(events, MAX_GENERATED_BYTES).splitlines()
     document["checkpoint"]["latest"]["resources"] = resources(lines)
-    file.write_text(json.dumps(document), encoding="utf-8")
-
-
-if __name__ == "__main__":
-    main(*sys.argv[1:])
+    state.write_text(json.dumps(document), encoding="utf-8")

@@ -1,13 +1,10 @@
 """Removes passwords and configured secrets from a report. Pure.
 
 Readers of a report may not be allowed to know the runner's secrets, and CI systems hide them only in logs.
-``python -m messaging.report.redact`` filters standard input by its own environment.
 """
 
 import dataclasses
-import os
 import re
-import sys
 from collections.abc import Mapping
 from typing import Any
 
@@ -51,7 +48,3 @@ class Redactor:
                 content, **{name: self.value(getattr(content, name)) for name in names}
             )
         return content
-
-
-if __name__ == "__main__":
-    sys.stdout.write(Redactor(os.environ).text(sys.stdin.read()))

@@ -1,21 +1,15 @@
-"""Compares files of two checkouts for changes that no preview shows: policies with their levels, and secrets.
-
-``python -m messaging.report.sources environment|secrets STACK_FILE`` prints the same for scripts
-from one file, and ``… judges BEFORE AFTER`` how the policies of two folders differ. ``… forget-key
-STACK_FILE`` is for the copy of a stack's file that a temporary stack uses.
-"""
+"""Compares two checkouts for changes that no preview shows: policies with their levels, and secrets."""
 
 import hashlib
 import json
 import re
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 from messaging.report.changes import differences
 from messaging.texts.documents import read_yaml_strings
-from messaging.texts.text import LimitError, read_bytes, read_text
+from messaging.texts.text import read_bytes, read_text
 from messaging.workspace import stack_files
 
 EXCEPTIONS = "policies/exceptions.json"
@@ -101,23 +95,3 @@ def _content(file: Path) -> str:
     except ValueError:
         with file.open("rb") as stream:
             return hashlib.file_digest(stream, "sha256").hexdigest()
-
-
-def main(question: str, *files: str) -> None:
-    """Prints facts from a stack's file, or changes of policies."""
-    paths = [Path(file) for file in files]
-    if question == "forget-key":
-        forget_key(*paths)
-        return
-    if question == "judges":
-        lines = [line for line in policies(*paths) if not line.startswith(EXCEPTIONS)]
-    else:
-        lines = [environment(*paths)] if question == "environment" else sorted(secrets(*paths))
-    sys.stdout.write("".join(f"{line}\n" for line in lines))
-
-
-if __name__ == "__main__":
-    try:
-        main(*sys.argv[1:])
-    except LimitError as refusal:
-        sys.exit(f"error: {refusal}")

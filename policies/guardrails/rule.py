@@ -131,10 +131,6 @@ def policy[Judge: Callable[..., Iterable[Any]]](
     return register
 
 
-about = policy
-"""The former name of :func:`policy`, which users' own policies import."""
-
-
 def _schema(default: int | list[str]) -> dict[str, Any]:
     if isinstance(default, int):
         return {"type": "integer", "minimum": 1, "default": default}

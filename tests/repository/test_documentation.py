@@ -71,13 +71,6 @@ def test_pages_and_anchors_that_sources_and_messages_name_exist():
     assert broken == []
 
 
-def test_pages_and_anchors_that_released_alerts_and_messages_name_stay_reachable():
-    """If a section moves, leave its heading behind with a link."""
-    links = [link.partition("#") for link in (ROOT / "tests/data/released_links.txt").read_text().split()]
-
-    assert [(page, anchor) for page, _, anchor in links if anchor not in {"", *anchors(ROOT / page)}] == []
-
-
 def test_messages_name_a_heading_by_its_anchor_so_that_it_is_checked():
     in_quotes = r"""docs/[a-z/-]+\.md, ("|«)[A-Z]|("|«)[A-Z][^"«]+("|») in docs/"""
     sources = ("*.py", "*.ts", "*.yaml", ".ci", ":!tests")
@@ -88,9 +81,8 @@ def test_messages_name_a_heading_by_its_anchor_so_that_it_is_checked():
 
 def test_navigation_of_the_site_lists_every_page():
     listed = re.findall(r"(?m): (docs/\S+\.md)$", (ROOT / "docs/site/mkdocs.yml").read_text())
-    moved = ["docs/clients-reference.md", "docs/configuration.md"]
 
-    assert {ROOT / page for page in listed + moved} == set(ROOT.glob("docs/**/*.md"))
+    assert {ROOT / page for page in listed} == set(ROOT.glob("docs/**/*.md"))
 
 
 def test_command_reference_matches_the_command_line():

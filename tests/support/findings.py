@@ -5,7 +5,7 @@ from tests.support import cluster, harness
 
 def findings(platform):
     """Returns the present findings."""
-    run = platform.command("messaging", "health", "--stack", platform.stack, "--json", check=False)
+    run = platform.command("messaging", "health", "--stack", platform.stack, "--output=json", check=False)
     return run.json()["findings"]
 
 

@@ -103,7 +103,7 @@ def limit_memory():
         ("schemas/sensor-data.avsc", "large", "messaging schema check"),
         ("Pulumi.dev.yaml", "merges", "messaging topic list"),
         ("Pulumi.yaml", "depth", "messaging topic list"),
-        ("Pulumi.dev.yaml", "aliases", "python -m messaging.report.sources secrets Pulumi.dev.yaml"),
+        ("Pulumi.dev.yaml", "aliases", "messaging topic list"),
         ("client.properties", "endless", "messaging --client-config client.properties topic list"),
         ("events", "deep event", "messaging preview-report events"),
     ],

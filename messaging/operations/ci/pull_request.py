@@ -169,7 +169,7 @@ class _Review:
         stacks = (
             self._state(self._branch) / ".pulumi" / "stacks" / StackFiles(self._branch, self._stack).project
         )
-        presumed.main(str(self._events("base")), str(stacks / f"{self._stack}.json"))
+        presumed.write_state(self._events("base"), stacks / f"{self._stack}.json")
         self._job.environment.pop(_LEVELS, None)
         self._preview(self._branch, "asked", **{_PACK: ""})
         self._options.append(f"--asked={self._events('asked')}")

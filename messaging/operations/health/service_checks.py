@@ -21,7 +21,7 @@ class ServiceCheck(Protocol):
         """Returns the service's line of the health summary."""
 
     def plain(self, status: Any) -> dict[str, Any]:
-        """Returns the member of `health --json` that is named after the service's role."""
+        """Returns the member of `health -o json` that is named after the service's role."""
 
     def judge(self, status: Any, name: str, answers: Answers, at_fault: Collection[str]) -> Iterator[Finding]:
         """Yields the faults of the service in the container ``name``, unless that is already ``at_fault``.

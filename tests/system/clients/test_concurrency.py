@@ -1,7 +1,6 @@
 """Groups of both clients with `concurrency` on a real broker, while members come, go and are killed."""
 
 import json
-import os
 import random
 import subprocess
 import sys
@@ -12,7 +11,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from messaging.kafka import progress_note
-from tests.support import harness, releases, seeds
+from tests.support import harness, seeds
 from tests.support.course import PARTITIONS, Stream, build_node_client
 
 pytestmark = harness.needs("node", "npm")
@@ -42,16 +41,14 @@ class Group:
         self.down.touch()
         (folder / "finished").touch()
 
-    def add(self, language, kafka=CLASSIC, variables=None, **options):
+    def add(self, language, kafka=CLASSIC, **options):
         command = [
             *COMMANDS[language],
             self._stream.name,
             json.dumps({"kafka": self._kafka | kafka, **options}),
         ]
         with (self._folder / "log").open("ab") as log:
-            member = subprocess.Popen(
-                command, cwd=self._folder, env=os.environ | (variables or {}), stdout=log, stderr=log
-            )
+            member = subprocess.Popen(command, cwd=self._folder, stdout=log, stderr=log)
         self.members.append(member)
         return member
 
@@ -183,22 +180,3 @@ def test_a_killed_member_has_committed_what_it_finished_behind_waiting_keys(grou
 
     group.assert_in_order()
     assert group.repeats() == 0
-
-
-def test_a_released_client_shares_the_group_and_takes_over_from_a_note(group, tmp_path):
-    releases.extract(releases.WITHOUT_STACK_TRANSFORM, tmp_path / "released")
-    draw = random.Random(1)  # noqa: S311 - repeatable test data
-    group.write(KEYS)
-    newer = group.add("python", concurrency=64)
-    group.wait_until_finished()
-    group.stop(newer)
-    assert any(progress.unfinished for progress in group.progress())
-    group.down.unlink()
-
-    released = group.add("python", variables={"PYTHONPATH": str(tmp_path / "released")})
-    group.wait_until_at_work(released, draw)
-    group.wait_until_at_work(group.add("node", concurrency=64), draw)
-    group.stop(released)
-    group.wait_until_finished()
-
-    group.assert_in_order()

@@ -35,7 +35,7 @@ def site(platform, tmp_path):
 
 
 def diagnosed(site):
-    health = ("messaging", "health", "--stack", site.workspace.stack, "--json")
+    health = ("messaging", "health", "--stack", site.workspace.stack, "--output=json")
     return json.loads(site.workspace.command(*health, check=False).out)["findings"]
 
 

@@ -72,7 +72,7 @@ def test_the_canary_probes_every_broker_and_is_hidden_from_listings(stack):
 
     assert CANARY_TOPIC not in stack.command("messaging", "topic", "list").out
     assert "canary" not in stack.command("messaging", "group", "list").out
-    assert CANARY_TOPIC not in stack.command("messaging", "rebalance", "--json").out
+    assert CANARY_TOPIC not in stack.command("messaging", "rebalance", "--output=json").out
     stack.command("messaging", "health")
 
 

@@ -204,7 +204,7 @@ def test_replicas_are_rebuilt_from_the_only_good_one_when_a_group_stops_at_a_bat
     assert [replicated.stored(node) == good for node in cluster.BROKERS] == [True] * 3
     assert replicated.replicas() == (1, 2, 3)
     assert replicated.read() == replicated.values
-    assert replicated.repair("--json").json()["steps"] == []
+    assert replicated.repair("--output=json").json()["steps"] == []
 
 
 def test_last_good_replica_is_not_rebuilt_from_damaged_ones(replicated):

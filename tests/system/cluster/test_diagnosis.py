@@ -119,7 +119,7 @@ def health(platform, *arguments, environment=None):
     started = time.monotonic()
     options = {"environment": {"MESSAGING_HEALTH_TIMEOUT": "", **(environment or {})}}
     run = platform.command(
-        "messaging", "health", "--stack", "prod", "--json", *arguments, check=False, **options
+        "messaging", "health", "--stack", "prod", "--output=json", *arguments, check=False, **options
     )
     return run, time.monotonic() - started
 

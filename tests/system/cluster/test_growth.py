@@ -95,7 +95,7 @@ def test_removing_a_broker_with_replicas_is_refused_if_replica_moves_are_disable
 
     assert refused.code != 0
     command = re.search(r"`(messaging rebalance [^`]*)`", refused.text)[1].replace(" --execute", "")
-    planned = production.command(*command.replace(production.name(""), "").split(), "--json").json()
+    planned = production.command(*command.replace(production.name(""), "").split(), "--output=json").json()
     assert planned["moves"]
     assert not any(5 in move["after"] for move in planned["moves"])
 
@@ -118,7 +118,7 @@ def test_leaving_brokers_are_emptied_and_get_no_new_topic(production, traffic):
     assert_even(production, 3)
     assert started(production) == before
     assert sorted(name for name in production.remains() if re.search("-kafka-[45]", name)) == volumes
-    kept = production.command("messaging", "reclaim", "--stack", "prod", "--json").json()["kept"]
+    kept = production.command("messaging", "reclaim", "--stack", "prod", "--output=json").json()["kept"]
     assert [volume["name"] for volume in kept] == volumes
     production.pulumi("preview", "--expect-no-changes")
 

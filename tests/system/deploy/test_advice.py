@@ -92,7 +92,7 @@ def update(site):
 def findings(site, kind):
     return [
         finding
-        for finding in site.messaging("health", "--json", check=False).json()["findings"]
+        for finding in site.messaging("health", "--output=json", check=False).json()["findings"]
         if finding["kind"] == kind
     ]
 

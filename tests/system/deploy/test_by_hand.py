@@ -16,13 +16,15 @@ import pulumi
 import pulumi_kafka as kafka
 
 from messaging.components.dynamic.provider import PREVIEWING
-from messaging.components.dynamic.topics import TopicCheck
+from messaging.components.dynamic.stream_check import StreamCheck
 
 config = pulumi.Config()
 asked = {"clusterId": "", "nodes": [{"id": 1, "host": "localhost", "port": config.require_int("port")}]}
 partitions = {"TOPIC": config.require_int("partitions")}
-inputs = {**asked, "partitions": partitions, PREVIEWING: pulumi.runtime.is_dry_run()}
-check = TopicCheck("check", inputs, pulumi.ResourceOptions())
+topics = {name: {"partitions": count, "config": {}} for name, count in partitions.items()}
+stream = {"label": "by hand", "topics": topics, "subjects": {}, "overrides": {}}
+inputs = {**asked, **stream, PREVIEWING: pulumi.runtime.is_dry_run()}
+check = StreamCheck("check", inputs, pulumi.ResourceOptions())
 servers = [f"localhost:{config.require('port')}"]
 provider = kafka.Provider("kafka", bootstrap_servers=servers, tls_enabled=False)
 for name, count in partitions.items():

@@ -72,7 +72,7 @@ def messaging(project, *words, **options):
 
 
 def missing(project):
-    health = messaging(project, "health", "--json", "--timeout", "60", check=False)
+    health = messaging(project, "health", "--output=json", "--timeout", "60", check=False)
     assert health.code in {0, 3}, health.text
     findings = health.json()["findings"]
     return {finding["kind"]: finding for finding in findings if finding["kind"].startswith("missing-")}

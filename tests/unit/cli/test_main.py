@@ -26,7 +26,7 @@ MESSAGING = Path(sys.executable).with_name("messaging")
 )
 def test_error_is_one_message_on_stderr_and_json_on_stdout(project, stack, reason):
     process = subprocess.run(
-        [MESSAGING, "stop", "--stack", stack, "--json"],
+        [MESSAGING, "stop", "--stack", stack, "--output=json"],
         cwd=project.folder,
         env=os.environ | {"DOCKER_HOST": "unix:///nowhere/docker.sock", "NO_COLOR": "1"},
         capture_output=True,
@@ -98,7 +98,7 @@ def test_reclaim_removes_docker_objects_that_are_not_in_the_state(host, project)
 
 
 def test_reclaim_with_json_and_without_yes_only_lists(host, project):
-    document = json.loads(run("reclaim", "--json"))
+    document = json.loads(run("reclaim", "--output=json"))
 
     file = str(project.folder / ".pulumi" / "stacks" / "messaging" / "dev.json")
     assert document["state"] == {"file": file, "there": True, "knows": 1}
@@ -138,7 +138,7 @@ def test_endpoints_suggests_commands_but_no_destroy_for_a_protected_stack(pulumi
     pulumi.knows(stack, broker)
 
     text = run("endpoints")
-    document = json.loads(run("endpoints", "--json"))
+    document = json.loads(run("endpoints", "--output=json"))
 
     assert "messaging topic consume readings --stack dev" in text
     assert "pulumi destroy --stack dev" in text

@@ -104,7 +104,7 @@ def test_the_drift_report_has_both_values_and_no_secret(report):
     assert "`some.url`: `1` → `https://***@host`" in text
 
 
-@pytest.mark.parametrize("more", [[], ["--json"], ["--drift"]])
+@pytest.mark.parametrize("more", [[], ["--output=json"], ["--drift"]])
 def test_report_redacts_passwords_in_urls(report, more):
     message = "postgres://user:s3cr3tpw@db.example/pulumi is closed to me"
     values = step("create", TOPIC, "a", new={"config": {"urls": [message]}})
@@ -114,7 +114,7 @@ def test_report_redacts_passwords_in_urls(report, more):
 
 
 def test_json_report_has_the_verdict_cautions_and_violations(report):
-    code, text = report([VIOLATION, UNJUDGED], "--note", "look here", "--json")
+    code, text = report([VIOLATION, UNJUDGED], "--note", "look here", "--output=json")
     document = json.loads(text)
     assert (code, document["failed"], document["cautions"]) == (1, True, ["look here"])
     assert document["violations"] == [
@@ -142,7 +142,8 @@ def test_report_omits_advisories_and_notes_that_the_base_has_too(report):
     assert ("`new`" in text, "another port" in text) == (True, True)
     assert ("`old`" in text, "no Docker engine" in text) == (False, False)
     assert {"old", "new"} == {
-        entry["policy"] for entry in json.loads(report(branch, "--json", base=[A, GOOD])[1])["violations"]
+        entry["policy"]
+        for entry in json.loads(report(branch, "--output=json", base=[A, GOOD])[1])["violations"]
     }
 
 

@@ -42,7 +42,7 @@ def test_an_option_with_two_values_is_refused(run, line):
 @pytest.mark.parametrize(
     "line",
     [
-        "-s a topic list -s a -s a -q -q --json -o json",
+        "-s a topic list -s a -s a -q -q --output=json -o json",
         "topic consume t --key a --key b --value a --value b -p 0 -p 1",
         "dlq replay t --key a --key b --class a --class b --where a --where b",
         "acl list -u a -u b",

@@ -47,7 +47,7 @@ def test_the_projects_own_schemas_are_recorded():
 def test_a_changed_schema_is_recorded_as_the_next_version_and_a_breaking_one_is_not(project):
     add_field(project, default=0)
     assert "sensor-data-value" in messaging(project, "schema", "check", code=1)
-    recorded = json.loads(messaging(project, "schema", "record", "sensor-data-value", "--json"))
+    recorded = json.loads(messaging(project, "schema", "record", "sensor-data-value", "--output=json"))
     assert recorded["recorded"] == {"sensor-data-value": "schemas/history/sensor-data-value/2.avsc"}
     assert "nothing to do" in messaging(project, "schema", "record")
 

@@ -4,8 +4,10 @@ from dataclasses import replace
 
 import pulumi_kafka as kafka
 
+from messaging.components import judges
 from messaging.components.event_stream import StreamCatalogue, StreamTarget, make_streams
 from messaging.config.settings import RegistryAccess
+from messaging.conventions import tokens
 from messaging.streams.catalogue import loading
 from messaging.streams.model import Catalogue
 from messaging.streams.topics import TopicConstraints, plan
@@ -20,6 +22,9 @@ def declare(engine, wanted):
     """Declares a catalogue's streams, and returns the engine that has recorded them."""
 
     def program():
+        judges.current().moves.add_platform(
+            "", "", tokens.KAFKA_CLUSTER, cluster_id="", streams=lambda: wanted.entries, deleted=()
+        )
         StreamCatalogue("streams", wanted, REGISTRY)
         provider = kafka.Provider("kafka", bootstrap_servers=["localhost:9092"])
         target = StreamTarget(

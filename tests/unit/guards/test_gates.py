@@ -14,7 +14,7 @@ from messaging.components.dynamic.broker_gate import BrokerGateProvider
 from messaging.components.dynamic.engine_guard import EngineGuardProvider
 from messaging.components.dynamic.identity import ClusterIdentityProvider
 from messaging.components.dynamic.provider import FROM_SITE, IN_STATE, Refusal
-from messaging.components.dynamic.topics import TopicCheckProvider
+from messaging.components.dynamic.topics import refusals
 from messaging.config import site
 from messaging.config.keys import DEDICATED
 from messaging.docker import stack_engine
@@ -170,9 +170,7 @@ def test_fewer_partitions_are_refused_even_if_another_cluster_answers_first(monk
     news = inputs(partitions={"orders": 3})
     news["nodes"][0]["host"] = "foreign"
 
-    failures = TopicCheckProvider().check({}, news).failures
-
-    assert ["deleted with its messages" in failure.reason for failure in failures] == [True]
+    assert ["deleted with its messages" in reason for reason in refusals(news)] == [True]
 
 
 def stack_on(engine):

@@ -5,7 +5,6 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pulumi
-import pulumi_docker as docker
 import pulumi_kafka
 import pytest
 
@@ -14,14 +13,11 @@ from messaging.components.container import container
 from messaging.components.dynamic import kept_volumes
 from messaging.components.dynamic.identity import TO_RETAIN
 from messaging.components.dynamic.provider import stand_ins
-from messaging.components.event_stream import EventStream, SharedTypes, StreamTarget
-from messaging.components.kafka_cluster import KafkaCluster
+from messaging.components.event_stream import SharedTypes, StreamTarget
 from messaging.components.plan import platform
 from messaging.components.plan.blueprint import arguments
 from messaging.components.runtime import deployed
 from messaging.components.runtime.options import component_options
-from messaging.components.schema_registry import SchemaRegistry
-from messaging.components.standalone import Standalone
 from messaging.config.environments import ENVIRONMENT_DEFAULTS
 from messaging.config.settings import RegistryAccess
 from messaging.conventions import tokens
@@ -145,19 +141,6 @@ def test_teams_topics_and_types_are_protected(recording_engine, monkeypatch, by_
 
     assert len(engine.of_type(tokens.SUBJECT)) == 2
     assert protection(engine, tokens.TOPIC, tokens.SUBJECT) == {True}
-
-
-def test_standalone_with_protect_data_protects_volumes_topics_and_subjects(engine):
-    def program():
-        own = Standalone(name="shop", protect_data=True)
-        cluster = KafkaCluster("kafka", own.cluster(docker.Network("network")))
-        registry = SchemaRegistry("registry", own.registry(cluster))
-        schema = '{"type":"record","name":"Order","doc":"An order.","fields":[]}'
-        EventStream("orders", own.stream("orders", cluster, registry, schema=schema))
-
-    engine.run(program)
-
-    assert protection(engine, tokens.VOLUME, tokens.TOPIC, tokens.SUBJECT) == {True}
 
 
 def test_platform_with_another_clusters_kafka_provider_is_refused(engine):

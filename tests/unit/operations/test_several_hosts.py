@@ -138,7 +138,7 @@ def test_host_addresses_come_from_the_state_or_without_one_from_the_settings(pro
 
 @pytest.mark.usefixtures("silent_kafka")
 def test_stop_stops_services_before_the_brokers_of_all_hosts(machines):
-    result = json.loads(run("stop", "--json").stdout)
+    result = json.loads(run("stop", "--output=json").stdout)
 
     assert result["stopped"][0] == "page"
     assert {*result["stopped"][1:]} == {"kafka-1", "kafka-2", "kafka-3"}
@@ -151,7 +151,7 @@ def test_stop_stops_services_before_the_brokers_of_all_hosts(machines):
 def test_stop_with_an_unreachable_host_stops_the_others_and_names_it(machines):
     machines.silent = {"b"}
 
-    result = run("stop", "--json")
+    result = run("stop", "--output=json")
 
     assert isinstance(result.exception, MessagingError)
     assert "host b does not answer: no route" in str(result.exception)
@@ -172,13 +172,13 @@ def test_stop_and_start_refuse_an_unreachable_or_unknown_host(machines, command,
 def test_reclaim_removes_a_moved_nodes_volume_only_on_its_old_host(machines):
     machines.engines["a"].volume_names.append("kafka-2-data")
 
-    left_over = json.loads(run("reclaim", "--volumes", "--json").stdout)["leftOver"]
+    left_over = json.loads(run("reclaim", "--volumes", "--output=json").stdout)["leftOver"]
     assert {"kind": "volume", "name": "kafka-2-data", "host": "a"} in left_over
     assert {item["kind"] for item in left_over} == {"container", "network", "volume"}, (
         "the page and the networks"
     )
 
-    run("reclaim", "--volumes", "--yes", "--json")
+    run("reclaim", "--volumes", "--yes", "--output=json")
     assert machines.calls.count(("remove volume", "kafka-2-data")) == 1
     assert ("remove volume", "kafka-1-data") not in machines.calls
 

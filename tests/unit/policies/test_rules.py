@@ -17,7 +17,7 @@ from messaging.guardrails.reading import (
     VOLUME,
     Resource,
 )
-from messaging.guardrails.rule import RULES, about, policy
+from messaging.guardrails.rule import RULES
 from tests.support.harness import ROOT
 from tests.unit.policies.judging import DATA, acls, broker, reader, resource, said, stack, topic
 
@@ -336,7 +336,3 @@ def test_acl_policies_accept_one_owner_a_second_login_and_similar_service_names(
 
 def test_every_policy_has_a_violating_test_case() -> None:
     assert {*BAD, *BAD_STACKS} == {*RULES}
-
-
-def test_users_own_policies_can_still_import_the_decorator_by_its_former_name():
-    assert about is policy

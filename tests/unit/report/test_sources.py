@@ -21,7 +21,7 @@ def project(folder, files):
     return folder
 
 
-def test_changed_policy_files_are_listed_with_old_and_new_levels(tmp_path, capsys):
+def test_changed_policy_files_are_listed_with_old_and_new_levels(tmp_path):
     same = {"policies/dev.json": "{}", "policies/README.md": "a"}
     old = {"policies/prod.json": '{"all": "mandatory"}', "policies/a.py": "1", "policies/b.py": "1"}
     new = {"policies/prod.json": '{"all": "advisory", "q": "disabled"}', "policies/b.py": "2"}
@@ -29,7 +29,6 @@ def test_changed_policy_files_are_listed_with_old_and_new_levels(tmp_path, capsy
     after = project(tmp_path / "b", same | new | {"policies/README.md": "b", sources.EXCEPTIONS: "[]"})
 
     lines = sources.policies(before, after)
-    sources.main("judges", str(before), str(after))
 
     assert lines == [
         "policies/a.py goes",
@@ -38,18 +37,13 @@ def test_changed_policy_files_are_listed_with_old_and_new_levels(tmp_path, capsy
         "policies/prod.json: all mandatory -> advisory",
         "policies/prod.json: q nothing -> disabled",
     ]
-    # A change may edit the exceptions.
-    assert capsys.readouterr().out.splitlines() == [line for line in lines if "exceptions" not in line]
 
 
-def test_secret_counts_as_changed_if_its_ciphertext_differs(tmp_path, capsys):
+def test_secret_counts_as_changed_if_its_ciphertext_differs(tmp_path):
     project(tmp_path, {name: STACK.format(secret=secret) for name, secret in (("a", 1), ("b", 1), ("c", 2))})
     assert sources.changed_secrets(tmp_path / "a", tmp_path / "b") == []
     assert sources.changed_secrets(tmp_path / "a", tmp_path / "c") == ["messaging:password"]
     assert sources.changed_secrets(tmp_path / "none", tmp_path / "c") == ["messaging:password"]
-    for question in ("environment", "secrets"):
-        sources.main(question, str(tmp_path / "a"))
-    assert capsys.readouterr().out == "prod\nmessaging:password\n"
 
 
 @pytest.mark.parametrize("text", ["", "a: [1", "- a", "config: 1", "config: {a: {secure: 1, b: 2}}"])

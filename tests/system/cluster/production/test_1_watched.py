@@ -40,7 +40,8 @@ def test_prometheus_scrapes_every_target_and_health_reports_the_monitoring(
     wait_for(all_answer, "an answer of all", 120)
 
     assert (
-        "monitoring" in shared_production.command("messaging", "health", "--stack", "prod", "--json").json()
+        "monitoring"
+        in shared_production.command("messaging", "health", "--stack", "prod", "--output=json").json()
     )
 
 

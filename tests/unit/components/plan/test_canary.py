@@ -34,16 +34,12 @@ def test_canary_runs_with_monitoring_unless_the_stack_overrides_it(plan, config,
     assert bool(plan(**config).containers_of("canary")) == runs
 
 
-def test_stack_without_a_services_image_gets_a_warning_and_no_canary(load, monkeypatch):
-    warnings = []
-    monkeypatch.setattr("pulumi.warn", warnings.append)
+@pytest.mark.parametrize("off", [{}, {"canary": {"enabled": False}}, {"diskGuard": {"enabled": False}}])
+def test_production_without_an_image_for_disk_guard_or_canary_is_refused(load, off):
     images = {role: image for role, image in (IMAGES | PRODUCTION_IMAGES).items() if role != "services"}
-    config = {"environment": "prod", "images": images | {"source": "local"}}
 
-    assert not load("imageSource: registry\n", **config).has_canary
-    assert any("images.services" in warning for warning in warnings)
     with pytest.raises(SettingsError, match=r"images\.services"):
-        load("imageSource: registry\n", **config, canary={"enabled": True})
+        load("imageSource: registry\n", environment="prod", images=images, **off)
 
 
 @pytest.mark.parametrize("profile", ["none", "tls", "tls+scram", "mtls"])

@@ -4,13 +4,10 @@ import pulumi
 import pulumi_docker as docker
 import pytest
 
+from messaging.components import Stream
 from messaging.components.dynamic import provider
-from messaging.components.event_stream import EventStream
-from messaging.components.kafka_cluster import KafkaCluster
 from messaging.components.kafka_platform import KafkaPlatform
 from messaging.components.runtime import unknown
-from messaging.components.schema_registry import SchemaRegistry
-from messaging.components.standalone import Standalone
 from messaging.conventions import tokens
 
 SCHEMA = '{"type": "record", "name": "Order", "doc": "An order.", "fields": []}'
@@ -25,10 +22,8 @@ def _empty_project(configure, tmp_path, monkeypatch):
 
 
 def declare_shop(options):
-    own = Standalone(name="shop")
-    cluster = KafkaCluster("kafka", own.cluster(docker.Network("network")), options)
-    registry = SchemaRegistry("registry", own.registry(cluster), options)
-    EventStream("orders", own.stream("orders", cluster, registry, schema=SCHEMA), options)
+    platform = KafkaPlatform("shop", {"environment": "dev"}, options)
+    Stream("orders", {"platform": platform, "owner": "shop", "purpose": "Orders.", "value": SCHEMA}, options)
 
 
 def parent(**options):
@@ -52,9 +47,9 @@ def test_children_wait_and_topics_get_the_clusters_provider_and_only_data_is_ret
         resource for resource in engine.registered if resource.custom and resource.parent_type != tokens.STACK
     ]
     assert all("first" in resource.depends_on() for resource in children)
-    assert "::kafka-provider::" in engine.named("orders-topic").options["provider"]
-    assert engine.named("kafka-1-container").options["retainOnDelete"] is False
-    assert "retainOnDelete" not in engine.named("kafka-1-data").options
+    assert "::shop-kafka-provider::" in engine.named("shop-orders-topic").options["provider"]
+    assert engine.named("shop-kafka-1-container").options["retainOnDelete"] is False
+    assert "retainOnDelete" not in engine.named("shop-kafka-1-data").options
 
 
 def test_refused_options_are_named_at_once(engine):
@@ -65,7 +60,7 @@ def test_refused_options_are_named_at_once(engine):
             )
         )
 
-    with pytest.raises(pulumi.RunError, match=r"(?s)'kafka'.*ignore_changes.*deleted_with.*docker\.host"):
+    with pytest.raises(pulumi.RunError, match=r"(?s)'shop'.*ignore_changes.*deleted_with.*docker\.host"):
         engine.run(program)
 
 
@@ -80,7 +75,7 @@ def test_a_transformation_of_a_node_is_refused(engine, token, key):
         if args.type_ == token:
             args.props[key] = "other"
 
-    with pytest.raises(pulumi.RunError, match=f"changes {key} of kafka-1-"):
+    with pytest.raises(pulumi.RunError, match=f"changes {key} of shop-kafka-1-"):
         engine.run(lambda: declare_shop(parent(transformations=[change])))
 
 
