@@ -18,6 +18,8 @@ OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
 """The last release that brought a Pulumi engine of its own, and the first one without."""
 WITHOUT_STACK_TRANSFORM = "135d6895"
 """The last release that gave spare names to requests before the engine saw them."""
+WITH_STANDALONE = "0f50dc49"
+"""The last release with the component ``Standalone``."""
 COMMITS = versions.released()
 """The last commit of each earlier version."""
 *_, LAST_RELEASE = COMMITS.values()

@@ -3,7 +3,9 @@
 Takes Docker, a clone with its history, the packages of each release, and a quarter of an hour.
 """
 
+import json
 import shutil
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
 import pytest
@@ -14,6 +16,7 @@ from tests.support.releases import (
     LAST_RELEASE,
     OWN_ENGINE,
     PULUMI_CLI,
+    WITH_STANDALONE,
     assert_restarted_once,
     install,
 )
@@ -33,6 +36,18 @@ def unsupported(pid):
 
 vars(os).setdefault("pidfd_open", unsupported)  # conda-forge's Python lacks it
 main()
+"""
+SUCCESSOR = """
+import json
+import pulumi
+from messaging.components import KafkaPlatform, Stream
+
+config = pulumi.Config()
+names = {"instance": config.require("name"), "port_offset": config.require_int("portOffset")}
+kafka = KafkaPlatform("shop", {"environment": "dev", **names})
+fields = [{"name": "id", "type": "string"}, {"name": "amount", "type": "double"}]
+order = json.dumps({"type": "record", "name": "Order", "fields": fields})
+Stream("orders", platform=kafka, owner="shop", purpose="Orders.", value=order, partitions=3)
 """
 
 
@@ -118,3 +133,28 @@ def test_released_production_is_upgraded_with_one_restart_and_can_shrink(
         today.pulumi("state", "unprotect", "--all", "--yes")
         today.pulumi("destroy", "--yes", "--skip-preview", timeout=cluster.UP_SECONDS)
         assert today.remains() == []
+
+
+def test_a_standalone_stack_is_destroyed_and_its_messages_move_by_backup_and_restore(tmp_path: Path) -> None:
+    archive = str(tmp_path / "orders.backup")
+    orders = [{"id": f"order-{number}", "amount": 1.5} for number in range(5)]
+    with harness.new_workspace(tmp_path) as today:
+        settings = (f"--plaintext=name={today.instance}", f"--plaintext=portOffset={today.offset}")
+        today.pulumi("config", "set-all", *settings)
+        earlier = install(WITH_STANDALONE, tmp_path / "released", today)
+        for workspace in (earlier, today):  # today's packages cannot run this program
+            shutil.copy(earlier.root / "tests/data/programs/standalone.py", workspace.root / "__main__.py")
+        earlier.up("--skip-preview")
+        brokers, registry = f"localhost:{today.port(9092)}", f"http://localhost:{today.port(8081)}"
+        messaging = ("messaging", "--brokers", brokers, "--registry", registry)
+        today.command(*messaging, "topic", "produce", "orders", text="\n".join(map(json.dumps, orders)))
+
+        today.command(*messaging, "backup", "create", archive, "--records")
+        today.pulumi("destroy", "--yes")
+        assert today.remains() == []
+        (today.root / "__main__.py").write_text(SUCCESSOR)
+        today.up("--skip-preview")
+        today.command("messaging", "restore", archive, "--execute")
+
+        lines = today.command("messaging", "topic", "consume", "orders", "-o", "json").out.splitlines()
+        assert sorted((json.loads(line)["value"] for line in lines), key=itemgetter("id")) == orders
