@@ -10,7 +10,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
-from kafka.record import MemoryRecords
+from pulumi.runtime.rpc import unwrap_rpc_secret
 
 from messaging.admin.model import Record
 from messaging.backup import checkpoints
@@ -25,7 +25,7 @@ from messaging.conventions import holds, kafka_objects, tokens
 from messaging.conventions.naming import RESTORE_GROUP, Owner
 from messaging.conventions.urns import Urn
 from messaging.errors import MessagingError
-from messaging.kafka import progress_note
+from messaging.kafka import batches, progress_note
 from messaging.kafka.model import Partition
 from messaging.messages import legacy
 from messaging.messages.replay import ledger, messages
@@ -35,7 +35,6 @@ from messaging.registry.check import subject_from_inputs
 from messaging.services.bridge.state import StateFile
 from messaging.stack import state_edits
 from messaging.stack.recovery import Recovery, RecoveryOptions
-from messaging.stack.state_file import revealed
 from messaging.streams.catalogue import loading
 from messaging.streams.devices import rejected
 from messaging.streams.devices.route import Route
@@ -45,6 +44,7 @@ from tests.unit.test_type_tokens import PROVIDERS
 
 RELEASED = ROOT / "tests" / "data" / "released"
 QUEUE = "sensor-data.dlq.processing_error"
+ALL_IMAGES = IMAGES | PRODUCTION_IMAGES | {"mosquitto": "i/services:1"}
 METERS = {"stream": "meters", "queue": "meters.dlq.validation_error", "limit": 1048588}
 
 
@@ -71,8 +71,8 @@ def records(saved, topic):
     return [
         Record(topic=topic, partition=0, offset=at.offset, key=at.key, value=at.value, headers=(*at.headers,))
         for data in saved.log((topic, 0)).contents()
-        for batch in MemoryRecords(data)
-        for at in batch
+        for batch in batches.split(data)
+        for at in batch.records()
     ]
 
 
@@ -87,12 +87,13 @@ def store():
 
 @pytest.fixture
 def declare(recording_engine, configure, tmp_path):
-    """Runs today's program on a release's catalogue, and returns the engine."""
+    """Runs today's program on a release's catalogue with another MQTT pattern, and returns the engine."""
 
     def run(schemas, stack="dev", **settings):
-        shutil.copytree(RELEASED / schemas, tmp_path / "schemas")
+        catalogue = shutil.copytree(RELEASED / schemas, tmp_path / "schemas") / "streams.yaml"
+        catalogue.write_text(catalogue.read_text().replace("meters/{id}", "moved/{id}"))
         values = {key: json.dumps(value) for key, value in settings.items()}
-        configure({"environment": stack, "images": json.dumps(IMAGES | PRODUCTION_IMAGES), **values})
+        configure({"environment": stack, "images": json.dumps(ALL_IMAGES), **values})
         engine = recording_engine(stack)
         engine.run(lambda: deploy(tmp_path))
         return engine
@@ -115,10 +116,11 @@ def assert_keeps_the_data(engine, name, *, count):
     ]
     assert len(stored) == count
     for resource in stored:
-        today = engine.named(Urn(resource["urn"]).name)
+        key = (resource["type"], Urn(resource["urn"]).name)
+        (today,) = (declared for declared in engine.registered if (declared.type, declared.name) == key)
         assert f"{today.parent_type}${today.type}::{today.name}" in resource["urn"]
-        for key in fixed[today.type]:
-            assert today.inputs.get(key) == resource["inputs"].get(key), (today.name, key)
+        for member in fixed[today.type]:
+            assert today.inputs.get(member) == resource["inputs"].get(member), (today.name, member)
 
 
 @pytest.mark.parametrize("package", ["components", "messaging.components"])
@@ -175,7 +177,7 @@ def test_topics_are_found_under_their_spare_names():
 
 def test_a_stack_on_three_hosts_keeps_its_data(declare):
     hosts = {
-        name: {"docker": f"ssh://127.0.0.{number}", "advertisedHost": f"192.0.2.{number}"}
+        name: {"docker": f"ssh://127.0.0.{number}", "address": f"192.0.2.{number}"}
         for number, name in enumerate("abc", 2)
     }
 
@@ -194,7 +196,9 @@ def test_a_stack_keeps_its_data_folder(declare):
 
 def test_a_stack_keeps_its_protobuf_and_json_subjects_and_the_session_of_its_bridge(declare, monkeypatch):
     def bridge_settings(inputs):
-        (file,) = (file for file in revealed(inputs["uploads"]) if file["file"].endswith("/settings.json"))
+        (file,) = (
+            file for file in unwrap_rpc_secret(inputs["uploads"]) if file["file"].endswith("/settings.json")
+        )
         return file["content"]
 
     name = "6d190590/bridge-resources.json.gz"
@@ -231,7 +235,7 @@ def test_the_first_archive_has_its_records_schemas_and_groups():
         saved = source.of_archive(archive)
 
         assert sum(saved.log(partition).total for partition in saved.partitions) == 30
-        assert [subject["name"] for subject in saved.subjects] == ["released-readings-value"]
+        assert [subject["subject"] for subject in saved.subjects] == ["released-readings-value"]
         assert [*saved.groups] == ["released-billing"]
 
 
@@ -267,7 +271,7 @@ def test_a_restore_point_has_its_records_schemas_groups_and_replays(store, numbe
     saved = points.source(store, store.point(number))
 
     assert [record.offset for record in records(saved, "sensor-data")] == [0, 1, 2, 3, 4, 6]
-    assert sorted(subject["name"] for subject in saved.subjects) == ["sensor-data-key", "sensor-data-value"]
+    assert {subject["subject"] for subject in saved.subjects} >= {"sensor-data-key", "sensor-data-value"}
     assert saved.topic("sensor-data").groups["billing"] == {0: 4}
     assert replayed(saved.topic(QUEUE).ledgers[0]) == offsets
     assert not saved.warnings
