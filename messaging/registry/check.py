@@ -16,7 +16,7 @@ from messaging.errors import SchemaError
 from messaging.languages import compatibility
 from messaging.languages.compatibility import Version
 from messaging.languages.interface import AVRO, Schema
-from messaging.registry import other_level
+from messaging.registry import legacy, other_level
 from messaging.registry.client import (
     UNPROCESSABLE,
     RegisteredSchema,
@@ -202,16 +202,8 @@ def find_version(
     registry: RegistryClient, subject: Subject, references: Sequence[SchemaReference] = ()
 ) -> RegisteredSchema | None:
     """The version that is the subject's schema, also if an earlier release has registered it."""
-    text = _known_text(registry, subject, references)
+    text = legacy.known_text(registry, subject, references)
     return registry.find(subject.name, text, references, kind=subject.schema.kind)
-
-
-def _known_text(registry: RegistryClient, subject: Subject, references: Sequence[SchemaReference]) -> str:
-    """The schema's text, or the text that an earlier release wrote if the subject has only that."""
-    text = subject.schema.text
-    earlier = subject.language.earlier_text(subject.schema)
-    find = partial(registry.find, subject.name, references=references, kind=subject.schema.kind)
-    return earlier if earlier != text and find(earlier, hidden=True) and not find(text) else text
 
 
 def text_to_register(
@@ -221,7 +213,7 @@ def text_to_register(
 
     Raises a RegistryError if the schema needs a marker and cannot carry one.
     """
-    text = _known_text(registry, subject, references)
+    text = legacy.known_text(registry, subject, references)
     erased = would_erase(registry, subject.name, text, references, subject.schema.kind)
     if erased is None:
         return text
