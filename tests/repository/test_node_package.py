@@ -56,14 +56,11 @@ def test_a_lock_has_a_hash_for_each_package_and_no_address(folder):
 @pytest.mark.parametrize(
     ("folder", "dist"), [(FOLDER, "dist"), (harness.ROOT, "clients/node/dist")], ids=["folder", "repository"]
 )
-def test_require_finds_the_testing_module_and_each_file_by_its_path(folder, dist, tmp_path):
+def test_require_finds_the_client_its_testing_module_and_its_manifest(folder, dist, tmp_path):
     files = {
         "": f"{dist}/index.js",
         "/testing": f"{dist}/testing.js",
         "/package.json": "package.json",
-        f"/{dist}": f"{dist}/index.js",
-        f"/{dist}/library": f"{dist}/library.js",
-        f"/{dist}/library.js": f"{dist}/library.js",
     }
     package = tmp_path / "node_modules" / "iot-platform-messaging"
     (package / dist).mkdir(parents=True)

@@ -2,10 +2,8 @@
 
 import { types } from "node:util";
 
-import type { Schema, Type as AvscType } from "avsc";
-
 import { copyOfDate } from "./avro/logical";
-import { nameOf, type RecordType, shortName, type Type, type Union } from "./avro/schema";
+import { type RecordType, shortName, type Type, type Union } from "./avro/schema";
 
 /** What JavaScript cannot tell apart by a value alone. */
 const FAMILIES: Partial<Record<Type["kind"], string>> = {
@@ -17,8 +15,6 @@ const FAMILIES: Partial<Record<Type["kind"], string>> = {
   enum: "string",
   record: "map",
 };
-/** The methods of avsc's records. */
-const METHODS = ["clone", "compare", "isValid", "toBuffer", "toString", "wrap"] as const;
 /** Getters may make new objects without end. */
 const DEEPEST_GETTER = 4;
 
@@ -53,33 +49,8 @@ export function classOf(type: RecordType): RecordClass {
   const name = shortName(type.name).replace(/^./, (first) => first.toUpperCase());
   Object.defineProperty(recordClass, "name", { value: name });
   if (type.isError) Object.setPrototypeOf(recordClass.prototype, Object.assign(Object.create(Error.prototype), { name }));
-  addAvscMethods(recordClass, type);
   classes.set(type, recordClass);
   return recordClass;
-}
-
-/** Gives records what those of avsc have, such as `clone` and a `toString` that returns JSON. */
-function addAvscMethods(recordClass: RecordClass, type: RecordType): void {
-  let avscType: AvscType | undefined;
-  const getType = (): AvscType =>
-    (avscType ??= (require("avsc") as typeof import("avsc")).Type.forSchema(plainSchema(type, new Set()) as Schema));
-  Object.defineProperties(recordClass, { type: { get: getType }, getType: { value: getType } });
-  for (const method of METHODS) {
-    function value(this: object, ...more: unknown[]): unknown {
-      return Reflect.apply(getType()[method], getType(), [this, ...more]);
-    }
-    Object.defineProperty(recordClass.prototype, method, { value, writable: true, configurable: true });
-  }
-}
-
-/** A schema without defaults and logical types. */
-function plainSchema(type: Type, defined: Set<Type>): unknown {
-  if (type.kind === "union") return type.branches.map((branch) => plainSchema(branch, defined));
-  if ("items" in type) return { type: type.kind, [type.kind === "map" ? "values" : "items"]: plainSchema(type.items, defined) };
-  if (!("name" in type) || defined.has(type)) return "name" in type ? `.${type.name}` : nameOf(type);
-  defined.add(type);
-  const fields = type.kind === "record" && type.fields.map(({ name, type }) => ({ name, type: plainSchema(type, defined) }));
-  return { ...type, type: type.kind, namespace: "", ...(fields && { fields }) };
 }
 
 /** Sets a property, also one that is called `__proto__`. */

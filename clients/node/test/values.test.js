@@ -308,14 +308,12 @@ test("a Map is written as a map", async () => {
   assert.deepEqual(await decode(await encode(new Map([["a", "b"]]))), { a: "b" });
 });
 
-test("records have the class and the methods that avsc gives them", async () => {
+test("records have a class that is named after them", async () => {
   const { encode, decode } = codecFor(record("Order", { to: place, from: ["Place", names] }));
 
   const order = await decode(await encode({ to: {}, from: { floor: 1 } }));
 
   assert.equal(order.constructor.name, "Order");
-  assert.equal(String(order), '{"to":{"floor":0},"from":{"shop.Place":{"floor":1}}}');
-  assert.deepEqual(plain(order.clone()), plain(order));
   assert.equal(order.from.unwrap().floor, 1);
 });
 
