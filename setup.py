@@ -24,7 +24,7 @@ if not (PACKAGE / "components").is_dir():
 COMMANDS = next(
     ast.literal_eval(node.value)
     for node in ast.walk(ast.parse((PACKAGE / "cli/main.py").read_text(encoding="utf-8")))
-    if isinstance(node, ast.AnnAssign) and ast.unparse(node.target) == "modules"
+    if isinstance(node, ast.AnnAssign) and node.value and ast.unparse(node.target) == "modules"
 )
 """Parsed, not imported: a build has no typer."""
 ENTRIES = (

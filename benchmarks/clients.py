@@ -28,8 +28,6 @@ READERS = {
 REGISTRY_CLIENT = "@kafkajs/confluent-schema-registry@3.9.0"
 """The Schema Registry client of the bare kafkajs loop."""
 RATES = (1_000, 10_000)
-SECONDS = 10
-"""How long each rate is measured, after a warm-up of the same length."""
 
 
 def main() -> int:
@@ -37,6 +35,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=5, help="how often each figure is measured")
     parser.add_argument("--records", type=int, default=200_000, help="how many records a round reads")
+    parser.add_argument("--seconds", type=int, default=10, help="of each rate, and of its warm-up")
     options = parser.parse_args()
     figures = Figures()
     build_node_client()
@@ -51,7 +50,7 @@ def main() -> int:
             for _ in range(options.rounds):
                 for rate in RATES:
                     with Stream(*addresses) as stream:
-                        _at_a_rate(figures, stream, rate)
+                        _at_a_rate(figures, stream, rate, options.seconds)
     Console(width=140).print(figures.table())
     return 0
 
@@ -67,9 +66,9 @@ def _side_by_side(figures: Figures, stream: Stream, rounds: int, records: int) -
                 figures.note(f"{language}: µs of a processor a record", result["busy"], side)
 
 
-def _at_a_rate(figures: Figures, stream: Stream, rate: int) -> None:
+def _at_a_rate(figures: Figures, stream: Stream, rate: int, seconds: int) -> None:
     """All languages read the same records at the same time."""
-    half = rate * SECONDS
+    half = rate * seconds
     running = {language: _reader(language, "messaging", stream, half, half) for language in READERS}
     write_readings(stream, 2 * half, rate)
     for language, reader in running.items():

@@ -33,7 +33,6 @@ COMPLETION = {
     "COMP_CWORD": "3",
 }
 TOPIC = "metrics"
-STARTS = 20
 SCRIPT = "the plainest script"
 OURS = "messaging"
 
@@ -43,11 +42,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="how often each figure is measured")
     parser.add_argument("--records", type=int, default=1_000_000, help="how many are backed up")
+    parser.add_argument("--starts", type=int, default=20, help="how often each short command runs")
     options = parser.parse_args()
     figures = Figures()
     with tempfile.TemporaryDirectory() as folder, harness.new_workspace(Path(folder)) as workspace:
         workspace.up()
-        _starts(workspace, figures)
+        _starts(workspace, figures, options.starts)
         _produce(workspace, TOPIC, options.records)
         for _ in range(options.rounds):
             _copies(workspace, figures, Path(folder), options.records)
@@ -55,12 +55,12 @@ def main() -> int:
     return 0
 
 
-def _starts(workspace: Workspace, figures: Figures) -> None:
+def _starts(workspace: Workspace, figures: Figures, starts: int) -> None:
     brokers = f"localhost:{workspace.port(9092)}"
     script = partial(workspace.command, "python", "-c", LIST, brokers)
     listing = partial(workspace.command, "messaging", "topic", "list")
     complete = partial(workspace.command, "messaging", environment=COMPLETION)
-    for _ in range(STARTS):
+    for _ in range(starts):
         for measure, unit in ((figures.time, ""), (figures.processor_time, ", processor time")):
             measure(f"list topics' names{unit}", script, SCRIPT)
             measure(f"list topics' names{unit}", partial(listing, "--output", "name"), OURS)

@@ -29,11 +29,9 @@ READERS = {
     "Node.js": (["node", str(Path(__file__).with_name("keyed_reader.js"))], {}),
 }
 KEYS = 1000
-SLOW = {"seconds": 0.05, "options": {"concurrency": 64}}
-BACKLOG = 200_000
+SLOW: dict[str, Any] = {"seconds": 0.05, "options": {"concurrency": 64}}
 RATE = 167
 """Messages a second while some fail. A key's next message then comes after its bad one is a dead letter."""
-SECONDS = 15
 WARM_UP_SECONDS = 8
 """Long enough for a new group to get its partitions."""
 
@@ -42,6 +40,8 @@ def main() -> None:
     """Measures as many rounds as asked for and prints the table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="how often each figure is measured")
+    parser.add_argument("--backlog", type=int, default=200_000, help="messages for the empty handler")
+    parser.add_argument("--seconds", type=float, default=15, help="how long the waits are measured")
     parser.add_argument("--port-offset", type=int, default=0, help="that of the platform")
     parser.add_argument("--against", default="", help="a commit whose clients run the empty handler, too")
     options = parser.parse_args()
@@ -53,36 +53,41 @@ def main() -> None:
         if options.against:
             checkouts[options.against] = Path(folder, "earlier")
             build_earlier_clients(options.against, checkouts[options.against])
-        _write(stream, BACKLOG)
+        _write(stream, options.backlog)
         for _ in range(options.rounds):
             for name in READERS:
-                _read_backlog(figures, name, stream, checkouts)
+                _read_backlog(figures, name, stream, options.backlog, checkouts)
                 with Stream(*addresses) as live:
-                    figures.note(
-                        f"{name}, 1 % fail: p99 wait of the others, s", _wait_of_good(name, live), "this"
-                    )
+                    wait = _wait_of_good(name, live, options.seconds)
+                figures.note(f"{name}, 1 % fail: p99 wait of the others, s", wait, "this")
     Console(width=160).print(figures.table())
 
 
-def _read_backlog(figures: Figures, name: str, stream: Stream, checkouts: dict[str, Path]) -> None:
-    slow = _result(_reader(name, stream, skip=1000, last=11_000, **SLOW))
-    figures.note(f"{name}, 50 ms, 64 at once: messages/s", 10_000 / slow["seconds"], "this")
-    figures.note(f"{name}, 50 ms, 64 at once: µs of a processor a message", slow["busy"] * 100, "this")
+def _read_backlog(
+    figures: Figures, name: str, stream: Stream, backlog: int, checkouts: dict[str, Path]
+) -> None:
+    count = backlog // 20
+    slow = _result(_reader(name, stream, skip=count // 10, last=count // 10 + count, **SLOW))
+    figures.note(f"{name}, 50 ms, 64 at once: messages/s", count / slow["seconds"], "this")
+    figures.note(
+        f"{name}, 50 ms, 64 at once: µs of a processor a message", slow["busy"] / count * 1e6, "this"
+    )
     if READERS[name][1]:
         return
-    skip = BACKLOG // 10
+    skip = backlog // 10
     for side, checkout in checkouts.items():
-        empty = _result(_reader(name, stream, checkout, skip=skip, last=BACKLOG - 1))
+        empty = _result(_reader(name, stream, checkout, skip=skip, last=backlog - 1))
         figures.note(
-            f"{name}, empty handler, no option: messages/s", (BACKLOG - skip) / empty["seconds"], side
+            f"{name}, empty handler, no option: messages/s", (backlog - skip) / empty["seconds"], side
         )
 
 
-def _wait_of_good(name: str, stream: Stream) -> float:
-    skip, last = (RATE * seconds * 99 // 100 for seconds in (WARM_UP_SECONDS, WARM_UP_SECONDS + SECONDS))
+def _wait_of_good(name: str, stream: Stream, seconds: float) -> float:
+    warm_up = min(WARM_UP_SECONDS, seconds)
+    skip, last = (int(RATE * until * 0.99) for until in (warm_up, warm_up + seconds))
     reader = _reader(name, stream, skip=skip, last=last, measuresWaits=True, **SLOW)
-    _write(stream, RATE * (WARM_UP_SECONDS + SECONDS + 1), RATE)
-    return statistics.quantiles(_result(reader)["waits"], n=100)[-1]
+    _write(stream, int(RATE * (warm_up + seconds + 1)), RATE)
+    return float(statistics.quantiles(_result(reader)["waits"], n=100)[-1])
 
 
 def _reader(name: str, stream: Stream, checkout: Path = harness.ROOT, **own: Any) -> subprocess.Popen[str]:

@@ -115,7 +115,8 @@ class Run:
         """Whether the service uses less than a tenth of a core until its next point."""
         used, began = self.service.metric("process_cpu_seconds_total"), time.monotonic()
         self.service.catch_up()
-        return self.service.metric("process_cpu_seconds_total") - used < (time.monotonic() - began) / 10
+        used = self.service.metric("process_cpu_seconds_total") - used
+        return bool(used < (time.monotonic() - began) / 10)
 
     def _create(self, names: list[str], partitions: int) -> None:
         topics = [NewTopic(name, partitions, 1, config={"compression.type": "producer"}) for name in names]

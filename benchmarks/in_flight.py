@@ -25,15 +25,16 @@ WRITERS = {
 }
 SIDES: dict[str, dict[str, object]] = {"default": {}}
 LATENCIES_MS = (0, 20)
-BURSTS = (100, 20_000)
-"""How many messages a writer sends before it waits for their acknowledgements."""
-SECONDS = 1.5
 
 
 def main() -> None:
     """Prints acknowledged messages a second. The sides take turns."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="how often each figure is measured")
+    parser.add_argument("--seconds", type=float, default=1.5, help="how long each time")
+    parser.add_argument(
+        "--bursts", type=int, nargs="+", default=[100, 20_000], help="messages between waits for answers"
+    )
     parser.add_argument("--port-offset", type=int, default=0, help="the platform's portOffset")
     parser.add_argument("--against", metavar="COMMIT", help="also its producers, with their defaults")
     options = parser.parse_args()
@@ -48,7 +49,7 @@ def main() -> None:
         if options.against:
             build_earlier_clients(options.against, Path(folder, "earlier"))
             checkouts[Path(folder, "earlier")] = {options.against: {}}
-        turns = product(WRITERS, LATENCIES_MS, BURSTS, range(options.rounds), checkouts.items())
+        turns = product(WRITERS, LATENCIES_MS, options.bursts, range(options.rounds), checkouts.items())
         for language, latency, burst, _, (checkout, sides) in turns:
             with KafkaRelay(port, latency / 1000) as relay:
                 job = {
@@ -56,7 +57,7 @@ def main() -> None:
                     "registry": {"url": stream.registry},
                     "topic": stream.name,
                     "burst": burst,
-                    "seconds": SECONDS,
+                    "seconds": options.seconds,
                 }
                 rates = subprocess.check_output([*WRITERS[language], json.dumps(job)], cwd=checkout)
             for side, rate in zip(sides, rates.split(), strict=True):

@@ -1,9 +1,9 @@
-/** The part of languages.py in Node.js: node languages.js CLIENT REGISTRY TOPIC KIND HEX */
+/** The part of languages.py in Node.js: node languages.js CLIENT REGISTRY TOPIC KIND HEX RECORDS */
 const confluent = require("@confluentinc/schemaregistry");
 
-const [client, host, topic, kind, hex] = process.argv.slice(2);
+const [client, host, topic, kind, hex, records] = process.argv.slice(2);
 const { Codec } = require(`${client}/dist/codec`);
-const RECORDS = 30_000;
+const RECORDS = Number(records);
 
 async function each(read) {
   for (let number = 0; number < RECORDS; number++) await read();

@@ -1,12 +1,12 @@
 """What decoding a record takes in Protobuf and JSON Schema: our clients beside Confluent's deserializers.
 
-python -m benchmarks.languages [REGISTRY]. Needs a running platform, node and npm; it deletes its subjects.
+Needs a running platform, node and npm; it deletes its subjects.
 """
 
+import argparse
 import json
 import shutil
 import subprocess
-import sys
 import tempfile
 import time
 import uuid
@@ -28,7 +28,6 @@ from messaging.registry.client import RegistryClient
 from tests.support import harness
 from tests.support.course import build_node_client
 
-RECORDS = 50_000
 READING = {
     "sensor_id": "sensor-1",
     "timestamp": 1_797_720_000_000,
@@ -56,8 +55,14 @@ JSON = json.dumps(
 )
 
 
-def main(url: str = "http://localhost:8081") -> None:
+def main() -> None:
     """Prints the processor time per record, in microseconds."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rounds", type=int, default=3, help="how often each figure is measured")
+    parser.add_argument("--records", type=int, default=50_000, help="how many records a round decodes")
+    parser.add_argument("--port-offset", type=int, default=0, help="the platform's portOffset")
+    options = parser.parse_args()
+    url = f"http://localhost:{8081 + options.port_offset}"
     figures = Figures()
     confluent = SchemaRegistryClient({"url": url})
     build_node_client()
@@ -71,30 +76,35 @@ def main(url: str = "http://localhost:8081") -> None:
             registry.register(f"{topic}-value", schema.text, kind=schema.kind)
             codec = Codec(registry)
             title = languages.TITLES[schema.kind]
-            data, _ = codec.write(topic, READING, None)
+            data = codec.write(topic, READING, None)[0] or b""
             bare = JSONDeserializer(None, schema_registry_client=confluent)
             if source == PROTO:
-                file = descriptor_pool.DescriptorPool().Add(schema.descriptor)
+                file = descriptor_pool.DescriptorPool().AddSerializedFile(
+                    schema.descriptor.SerializeToString()
+                )
                 bare = ProtobufDeserializer(
                     message_factory.GetMessageClass(file.message_types_by_name["Reading"]), None, confluent
                 )
             node = [
                 "node",
                 "languages.js",
-                harness.ROOT / "clients/node",
+                str(harness.ROOT / "clients/node"),
                 url,
                 topic,
                 schema.kind,
                 data.hex(),
+                str(options.records),
             ]
-            for _ in range(3):
+            for _ in range(options.rounds):
                 figures.note(
                     f"Python, {title}: µs",
-                    _microseconds(partial(bare, data, SerializationContext(topic, "value"))),
+                    _microseconds(partial(bare, data, SerializationContext(topic, "value")), options.records),
                     "bare",
                 )
                 figures.note(
-                    f"Python, {title}: µs", _microseconds(partial(codec.value, topic, data)), "messaging"
+                    f"Python, {title}: µs",
+                    _microseconds(partial(codec.value, topic, data), options.records),
+                    "messaging",
                 )
                 for side, microseconds in json.loads(subprocess.check_output(node, cwd=folder)).items():
                     figures.note(f"Node.js, {title}: µs", microseconds, side)
@@ -102,13 +112,13 @@ def main(url: str = "http://localhost:8081") -> None:
     Console(width=140).print(figures.table())
 
 
-def _microseconds(read: Callable[[], object]) -> float:
+def _microseconds(read: Callable[[], object], records: int) -> float:
     read()
     began = time.process_time()
-    for _ in range(RECORDS):
+    for _ in range(records):
         read()
-    return (time.process_time() - began) / RECORDS * 1e6
+    return (time.process_time() - began) / records * 1e6
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main()

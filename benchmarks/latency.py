@@ -80,7 +80,7 @@ class Bench:
     def pools(self) -> dict[str, int]:
         """Returns the sizes of the brokers' thread pools."""
         address = production.broker(self._workspace, 1)
-        settings = cluster.configuration(address, configs.BROKER, ["1"], keys=THREAD_POOLS)["1"]
+        settings = cluster.configuration(address, configs.BROKER, ["1"], keys=[*THREAD_POOLS])["1"]
         return {name: int(settings[name]) for name in THREAD_POOLS}
 
     def resize_pools(self, wanted: Mapping[str, int]) -> None:

@@ -1,8 +1,9 @@
 """How many bytes a reading takes on a broker's disk, at several rates of one producer.
 
-python -m benchmarks.message_size. Needs a development platform on the default ports; it deletes its streams.
+Needs a running development platform; it deletes its streams.
 """
 
+import argparse
 import random
 import sys
 import time
@@ -15,22 +16,25 @@ from messaging.kafka import cluster, configs
 from messaging.kafka.protocol import Address
 from tests.support.course import PARTITIONS, Stream
 
-BROKER = Address(host="localhost", port=9092)
-REGISTRY = "http://localhost:8081"
 RATES = (50, 1_000, 5_000)
-SECONDS = 10
 SENSORS = 10_000
 
 
 def main() -> int:
     """Writes at each rate, and prints the table."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seconds", type=float, default=10, help="how long it writes at each rate")
+    parser.add_argument("--port-offset", type=int, default=0, help="the platform's portOffset")
+    options = parser.parse_args()
+    broker = Address(host="localhost", port=9092 + options.port_offset)
+    registry = f"http://localhost:{8081 + options.port_offset}"
     figures = Figures()
     for rate in RATES:
-        with Stream(f"{BROKER.host}:{BROKER.port}", REGISTRY) as stream:
-            cluster.configure(BROKER, configs.TOPIC, {stream.name: {"compression.type": "snappy"}})
-            _write(stream, rate)
+        with Stream(f"{broker.host}:{broker.port}", registry) as stream:
+            cluster.configure(broker, configs.TOPIC, {stream.name: {"compression.type": "snappy"}})
+            _write(stream, rate, options.seconds)
             records = stream.records(stream.name)
-            sizes = cluster.log_sizes(BROKER)
+            sizes = cluster.log_sizes(broker)
         on_disk = sum(sizes[stream.name, partition] for partition in range(PARTITIONS))
         encoded = sum(len(record.key()) + len(record.value()) for record in records)
         figures.note(f"{rate} a second: bytes on disk", on_disk / len(records), "messaging")
@@ -39,12 +43,12 @@ def main() -> int:
     return 0
 
 
-def _write(stream: Stream, rate: int) -> None:
+def _write(stream: Stream, rate: int, seconds: float) -> None:
     """Sends evenly spaced readings with the client's default settings."""
     chance = random.Random(rate)  # noqa: S311 - the same readings in each run
     with Producer({"bootstrap.servers": stream.brokers}, {"url": stream.registry}) as producer:
         began = time.monotonic()
-        for number in range(rate * SECONDS):
+        for number in range(int(rate * seconds)):
             if (early := began + number / rate - time.monotonic()) > 0:
                 time.sleep(early)
             sensor = chance.randrange(SENSORS)

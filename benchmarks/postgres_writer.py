@@ -9,6 +9,7 @@ import os
 import sys
 import uuid
 from contextlib import closing
+from typing import Any
 
 import confluent_kafka
 import fastavro
@@ -61,7 +62,7 @@ def bare(database: sink.Database, topic: str, meter: Meter) -> None:
         consumer.subscribe([topic])
         while True:
             values = [io.BytesIO(record.value()[5:]) for record in consumer.consume(BATCH, 0.2)]
-            readings = [fastavro.schemaless_reader(value, schema) for value in values]
+            readings: list[Any] = [fastavro.schemaless_reader(value, schema) for value in values]
             database.execute(sink.INSERT, [sink.as_json(readings)])
             if not all(meter.count() for _ in readings):
                 return
