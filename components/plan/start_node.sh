@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Runs a Kafka node, and keeps it from deleting messages on a full disk, in a damaged log or by a wrong clock.
 #
 # When Kafka recovers a log, it cuts the log at the first damaged batch. Up to 4.4.0, it also takes any IOException
@@ -136,6 +137,7 @@ is_torn() {
 
 # Lets Kafka cut an unfinished write. Before any other cut, it kills Kafka, and writes the segment and the number
 # of bytes into the file `messaging-held`. After an error, that number is 0, and Kafka first gets a second try.
+# shellcheck disable=SC2128,SC2178 # another function has a local array `bytes`
 guard_recovery() {
   local line segment bytes=0
   exec 3<>"$scratch/recovery"
@@ -176,6 +178,7 @@ wait_for_repair() {
 # Succeeds if the clock has gained over 5 minutes on the uptime, and says how many seconds in $jump. The file
 # `messaging-clock` has the time of this boot, as first seen. A folder that is not formatted yet must stay empty.
 has_clock_jumped() {
+  # shellcheck disable=SC1007 # empty on purpose
   local boot uptime booted_at noted_boot= noted_at=
   read -r boot </proc/sys/kernel/random/boot_id
   read -r uptime _ </proc/uptime
@@ -282,6 +285,7 @@ waits_for_consent() {
 
 # No consent comes without a quorum, as for the last broker of a destroy. Docker would kill it after a minute.
 # While there is a quorum, the metadata log grows twice a second, unless somebody has changed that interval.
+# shellcheck disable=SC1007,SC2086 # empty on purpose; a process id
 kill_without_quorum() {
   local quiet_seconds=0 before= now
   [[ ! $KAFKA_METADATA_MAX_IDLE_INTERVAL_MS ]] || return
@@ -297,6 +301,7 @@ kill_without_quorum() {
 }
 
 # Passes `docker stop` on, also to a frozen Kafka. Docker kills the container when its time is up.
+# shellcheck disable=SC2086 # process ids
 end_with_kafka() {
   trap '' TERM INT
   kill $watcher 2>/dev/null
@@ -360,6 +365,7 @@ while :; do
   wait $kafka 2>/dev/null
   code=$?
   trap 'exit 143' TERM INT
+  # shellcheck disable=SC2086 # one word for each process id
   kill $watcher $guards 2>/dev/null
   if [[ ! -e $stopping ]]; then
     # Docker starts the container again, with an empty scratch folder.

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Points rabbitmq-server, rabbitmqctl and devices.py at this folder. Run `. ./env.sh` here, in each shell.
 export DEVICES_FOLDER="$PWD"
 export DEVICES_LISTENER="${DEVICES_LISTENER:-0.0.0.0:8883}"
