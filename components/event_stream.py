@@ -20,10 +20,7 @@ from messaging.components.dynamic.catalogue import (
     UNJUDGED,
     CatalogueCheck,
 )
-from messaging.components.dynamic.provider import PREVIEWING
 from messaging.components.dynamic.subject import Subject
-from messaging.components.dynamic.topics import TopicCheck
-from messaging.components.kafka_cluster import KafkaCluster
 from messaging.components.moves import shrinking
 from messaging.components.runtime import deployed, program_end
 from messaging.components.runtime.options import component_options
@@ -75,8 +72,6 @@ class EventStreamArgs:
     target: StreamTarget
     depends_on: Sequence[pulumi.Resource] = ()
     """The stream's schemas depend on these, in addition to the target's."""
-    cluster: KafkaCluster | None = None
-    """Set it if the cluster's arguments lack these topics. The stream then checks them itself."""
     topic: str = ""
     """The name of a ``Stream``'s topic. Policies need it, because the component's name may differ."""
 
@@ -85,7 +80,7 @@ class EventStream(pulumi.ComponentResource):
     """Declares the topics and subjects of one ``StreamEntry``. In your own program, use ``Stream``.
 
     The platform creates one for each entry of the catalogue. The subclass ``Stream`` builds the entry from
-    its arguments. This class keeps its name because programs with ``Standalone`` import it.
+    its arguments.
 
     A plain topic is a stream without queues and schemas, so adding a schema later replaces nothing.
     """
@@ -190,23 +185,10 @@ class EventStream(pulumi.ComponentResource):
         return resource
 
     def _declare_first(
-        self, name: str, args: EventStreamArgs
+        self, _name: str, args: EventStreamArgs, /
     ) -> tuple[Sequence[pulumi.Resource], Sequence[pulumi.Resource]]:
         """Returns what the topics wait for, and what the subjects wait for."""
-        if not args.cluster:
-            return [], args.depends_on
-        inputs = args.cluster.connection_inputs | {
-            "partitions": {topic.name: topic.partitions for topic in args.topics},
-            PREVIEWING: pulumi.runtime.is_dry_run(),
-            **deployed_comparison.recorded_sizes(args.topics, args.target.prefix),
-            **deployed_changes.of_known_topics(args.topics, args.target.prefix),
-            "topicSettings": {topic.name: dict(topic.config) for topic in args.topics},
-            "overrides": args.target.overrides,
-        }
-        options = pulumi.ResourceOptions(
-            parent=self, depends_on=[args.cluster.ready], deleted_with=args.target.identity
-        )
-        return [TopicCheck(f"{name}-check", inputs, options)], args.depends_on
+        return [], args.depends_on
 
 
 class SharedTypes(pulumi.ComponentResource):

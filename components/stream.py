@@ -212,7 +212,7 @@ class Stream(EventStream):
         self.dead_letter_topics = after(self.resources, list(self.entry.topic_names[1:]))
 
     def _declare_first(
-        self, name: str, args: EventStreamArgs
+        self, name: str, args: EventStreamArgs, /
     ) -> tuple[Sequence[pulumi.Resource], Sequence[pulumi.Resource]]:
         declarations = self.declarations
         inputs = declarations.check_of(self._declared, args.topics) | {"label": f"Stream {name!r}"}

@@ -1,4 +1,4 @@
-"""TopicCheck: finds topics that Kafka would not create or change as declared, before any is changed.
+"""Finds topics that Kafka would not create or change as declared, before any is changed.
 
 Kafka cannot remove partitions. If a refresh has recorded partitions that were added by hand, the official
 kafka plugin deletes the topic with its messages and creates it again. It also removes replicas that were
@@ -12,7 +12,6 @@ from messaging.cluster.shrinking import PARTITIONS, REPLICAS, Shrink
 from messaging.components.dynamic import kafka_drift, retention_check, stopped
 from messaging.components.dynamic.provider import (
     PREVIEWING,
-    DynamicResource,
     EmptyProvider,
     addresses,
     notify,
@@ -33,19 +32,9 @@ Brokers = tuple[Mapping[str, str], Mapping[str, str]] | None
 
 
 class TopicCheckProvider(EmptyProvider):
-    """Does all its work in its check."""
+    """Destroys what the component ``Standalone`` of up to 0.12.0 deployed: those states name this class."""
 
     id_format = "topics"
-    ignored_inputs = ("nodes", "clusterId")
-    check_only = (PREVIEWING, RECORDED, kafka_drift.CHANGES, "topicSettings", "overrides")
-
-    def check_inputs(self, _olds: dict[str, Any], news: dict[str, Any]) -> list[str]:
-        """Refuse topics that would be replaced or rejected."""
-        return refusals(news)
-
-
-class TopicCheck(DynamicResource, provider=TopicCheckProvider):
-    """Checks the topics of a stream that is declared apart from its cluster, in a user's own program."""
 
 
 def refusals(props: Mapping[str, Any], brokers: Brokers = None) -> list[str]:

@@ -101,11 +101,7 @@ class Tracker:
 
     def outputs_of(self, object_: KafkaObject, prefix: str) -> Mapping[str, Any]:
         """Returns what the state has of an object in a platform's cluster, under whatever URN."""
-        if platform := self._matching.platforms.get(prefix):
-            return self._state.find(object_, platform.cluster)
-        # `Standalone` declares no platform, and its logical names allow each topic only once.
-        urns = (urn for urn in self._state.by_object[object_] if urn.name == f"{object_.values[0]}-topic")
-        return next((self._state.outputs[urn] for urn in urns), {})
+        return self._state.find(object_, self._matching.platforms[prefix].cluster)
 
     def streams_beside(self, prefix: str) -> list[StreamEntry]:
         """Returns all streams that the program has declared so far in a platform's cluster."""

@@ -70,4 +70,3 @@ SAVED_SECRETS = "pulumi-python:dynamic/messaging:SavedSecrets"
 SECRET_FILES = "pulumi-python:dynamic/messaging:SecretFiles"  # noqa: S105
 STREAM_CHECK = "pulumi-python:dynamic/messaging:StreamCheck"
 SUBJECT = "pulumi-python:dynamic/messaging:Subject"
-TOPIC_CHECK = "pulumi-python:dynamic/messaging:TopicCheck"

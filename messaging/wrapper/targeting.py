@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 _OF_NODES = frozenset({tokens.CLUSTER_IDENTITY, tokens.BROKER_DRAIN, tokens.BROKER_GATE})
 _GUARDS = _OF_NODES | {
     *(tokens.PREFLIGHT, tokens.EXISTING_IDENTITY, tokens.CLUSTER_SETTINGS, tokens.BACKUP_STORE),
-    *(tokens.CATALOGUE_CHECK, tokens.STREAM_CHECK, tokens.TOPIC_CHECK),
+    *(tokens.CATALOGUE_CHECK, tokens.STREAM_CHECK),
 }
 _GUARDED = frozenset(
     {

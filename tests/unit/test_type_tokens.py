@@ -71,7 +71,6 @@ DYNAMIC_RESOURCES = {
     "SecretFiles": "dynamic/messaging:SecretFiles",
     "StreamCheck": "dynamic/messaging:StreamCheck",
     "Subject": "dynamic/messaging:Subject",
-    "TopicCheck": "dynamic/messaging:TopicCheck",
 }
 PROVIDERS = {
     "messaging.components.dynamic.backup_store.BackupStoreProvider",
