@@ -33,12 +33,15 @@ CHANGED ?=
 UPGRADE ?=
 # `yes` also runs the proofs whose result still holds.
 AGAIN ?=
-# `yes` accepts an earlier result only if no file at all has changed since, guarded or not.
+# `yes` runs the proofs that a release needs.
 RELEASE :=
+# A number: the proofs run that ran longest ago, as many as fit into these minutes.
+MINUTES :=
 # $(call switch,VARIABLE,OPTION): the option if the variable is `yes`. A typo must not pass for `no`.
 switch = $(if $(filter-out yes no,$($(1))),$(error $(1) is '$($(1))': it takes yes or no))$(if $(filter yes,$($(1))),$(2))
 RUNNER = $(BIN)/python -m tests.runner
-CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(call switch,AGAIN,--again) $(call switch,RELEASE,--release)
+CHOICE = --only '$(ONLY)' --changed '$(CHANGED)' $(call switch,AGAIN,--again) $(call switch,RELEASE,--release) \
+	$(if $(MINUTES),--minutes '$(MINUTES)')
 
 # Selects or creates the stack, and runs the Pulumi command that follows on it.
 ON_STACK = $(BIN)/python -m messaging.wrapper.stack $(STACK)
@@ -70,7 +73,7 @@ test test-all proofs soak:
 	@$(RUNNER) $@ $(CHOICE) --workers $(WORKERS) --parts $(PLATFORMS)
 test: ## the unit tests, and a short story on real containers: 3 minutes
 test-all: ## what every change must pass: `make test`, the slow unit tests, Node.js, and the long stories
-proofs: ## all other tests, in shards; continues where it stopped (ONLY=shard, CHANGED=commit, AGAIN=yes, RELEASE=yes)
+proofs: ## all other tests, in shards; continues where it stopped (ONLY=shard, CHANGED=commit, RELEASE=yes, MINUTES=120, AGAIN=yes)
 soak: ## what takes hours, and the generated tests with fresh seeds (ONLY=shard, SEEDS='7 8')
 
 parity: tools ## the same questions to Pulumi's docker and kafka plugins, where those are on PATH

@@ -1,4 +1,5 @@
-# Each shard of tests/shards.toml in a job of its own: the proofs every night, the soak every week.
+# Each shard of tests/shards.toml in a job of its own: every night four hours of the proofs that ran longest ago,
+# and every week the soak.
 name: proofs
 on:
   schedule:
@@ -10,7 +11,7 @@ on:
         type: choice
         options: [proofs, soak]
       only:
-        description: names of shards; empty for all
+        description: names of shards; empty for the next proofs in rotation, or the whole soak
 permissions:
   contents: read
 env:
@@ -29,12 +30,18 @@ jobs:
       - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
+      - uses: actions/cache/restore@v6
+        with:
+          path: build/tests/*.json
+          key: results-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: results-
       - id: list
         run: |
-          shards=$(python3 -m tests.runner "$TIER" --only "$ONLY" --list)
+          shards=$(python3 -m tests.runner "$TIER" --only "$ONLY" ${MINUTES:+--minutes "$MINUTES"} --list)
           echo "shards=$shards" >> "$GITHUB_OUTPUT"
         env:
           ONLY: ${{ inputs.only }}
+          MINUTES: ${{ env.TIER == 'proofs' && !inputs.only && '240' || '' }}
   shard:
     name: ${{ matrix.name }}
     needs: table
@@ -73,3 +80,18 @@ jobs:
         with:
           name: ${{ matrix.name }}
           path: build/tests
+  remember:
+    needs: shard
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/cache@v6 # saves when the job ends
+        with:
+          path: build/tests/*.json
+          key: results-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: results-
+      - uses: actions/download-artifact@v8
+        with:
+          path: build/tests
+          merge-multiple: true

@@ -1,19 +1,25 @@
-"""Each row of docs/reference/failures.md names proofs that `make proofs` can run."""
+"""Each guarantee and each failure mode of the manual names the proofs that show it."""
 
 import re
-import tomllib
-from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
+from tests.runner.table import ROOT, TABLE
 
 
-def test_each_guarantee_names_existing_proof_shards() -> None:
-    shards = tomllib.loads((ROOT / "tests" / "shards.toml").read_text())["proofs"]
-    page = (ROOT / "docs" / "reference" / "failures.md").read_text()
-    rows = "".join(re.findall(r"\| system test \|\n.+\n((?:\|.+\n)+)", page)).splitlines()
-
+def shards_by_row(page: str) -> dict[str, set[str]]:
+    """The names in the last column of each table that ends with system tests."""
+    text = (ROOT / "docs" / page).read_text()
+    rows = "".join(re.findall(r"\| system test \|\n.+\n((?:\|.+\n)+)", text)).splitlines()
     assert rows
-    for row in rows:
-        named = set(re.findall(r"`(.+?)`", row.split("|")[-2]))
+    return {row: set(re.findall(r"`(.+?)`", row.split("|")[-2])) for row in rows}
+
+
+def test_each_failure_mode_names_existing_proofs() -> None:
+    for row, named in shards_by_row("reference/failures.md").items():
         assert named, row
-        assert named <= shards.keys(), row
+        assert named <= TABLE["proofs"].keys(), row
+
+
+def test_each_guarantee_names_proofs_that_every_release_runs() -> None:
+    for row, named in shards_by_row("guarantees.md").items():
+        assert named, row
+        assert named <= {*TABLE["release"]}, row

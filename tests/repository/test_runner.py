@@ -15,6 +15,7 @@ from tests.support.harness import ROOT, needs
 pytestmark = needs("git")
 
 TABLE = """
+release = ["first", "second"]
 [needs]
 absent = { commands = ["no-such-command"] }
 [paths]
@@ -45,6 +46,13 @@ guards = ["manual.md"]
 about = "seeds"
 repeats = ["tests/test_long.py::test_second"]
 seeds = 2
+"""
+THIRD = """
+[proofs.third]
+about = "not in every release"
+minutes = 10
+tests = ["tests/test_third.py"]
+guards = ["image"]
 """
 CONFTEST = """
 import pytest
@@ -290,18 +298,57 @@ def test_a_release_takes_no_result_from_other_source_even_if_the_shard_does_not_
         assert repository.ran == expected
 
 
-def test_a_release_runs_a_shard_with_release_guards_only_if_one_of_them_has_changed(repository):
-    table = TABLE.replace("minutes = 20", 'release_guards = ["image"]')
-    (repository.root / "tests/shards.toml").write_text(table)
-    released = repository.git("rev-parse", "HEAD")
-    repository.write("CHANGELOG.md", f"## 1.0.0 (2027-01-01)\n\nCommit `{released}`.\n")
-    repository.write("CHANGELOG-0.9.md")
-    assert repository.chosen("proofs", "--release") == ["first"]
-    assert repository.chosen("proofs") == ["first", "second"]
+@pytest.fixture
+def released(repository):
+    """A repository just after a release, with a third proof that not every release runs."""
+    repository.write("tests/shards.toml", THIRD)
+    imports = "from tests.support import helper, unused\nfrom tests.test_long import ran\n"
+    repository.write("tests/test_third.py", f"{imports}def test_third(): ran('third')\n")
+    repository.commit("CHANGELOG-0.9.md")
+    commit = repository.git("rev-parse", "HEAD")
+    repository.write("CHANGELOG.md", f"## 1.0.0 (2027-01-01)\n\nCommit `{commit}`.\n")
+    return repository
 
-    repository.commit("image")
 
-    assert repository.chosen("proofs", "--release") == ["first", "second"]
+def test_a_release_adds_a_proof_whose_subject_has_changed_since_it_passed_or_since_the_last_release(released):
+    released.commit("source.py", "lock")
+    assert released.chosen("proofs", "--release") == ["first", "second"]
+    released.commit("image")
+    assert released.chosen("proofs", "--release") == ["first", "second", "third"]
+
+    released.run("proofs", "--only", "third")
+    released.commit("source.py")
+    assert released.chosen("proofs", "--release") == ["first", "second"]
+    released.commit("image")
+    assert released.chosen("proofs", "--release") == ["first", "second", "third"]
+
+
+@pytest.mark.parametrize("order", ["assert 1 == 2", "os.kill(os.getppid(), 9); os._exit(0)"])
+def test_a_release_adds_a_proof_that_failed_or_was_interrupted_on_an_unchanged_subject(released, order):
+    released.write("build/third", order)
+    released.run("proofs", "--only", "third")
+
+    assert "third" in released.chosen("proofs", "--release")
+
+
+def test_what_proofs_share_selects_only_those_of_a_release(released):
+    released.commit("lock", "tests/support/helper.py", "tests/conftest.py")
+    assert released.chosen("proofs", "--changed", "HEAD~") == ["first", "second"]
+
+    released.commit("tests/support/unused.py")
+    assert released.chosen("proofs", "--changed", "HEAD~") == ["third"]
+
+
+def test_the_rotation_runs_the_oldest_results_that_fit_even_if_they_still_hold(released):
+    for expected in (["second"], ["third"], ["second"]):
+        assert (released.run("proofs", "--minutes", "25").returncode, released.ran) == (0, expected)
+
+    assert released.chosen("proofs", "--minutes", "60") == ["first", "third"]
+
+
+@pytest.mark.parametrize("words", [("5",), ("120", "--release")])
+def test_minutes_that_would_run_nothing_or_cut_a_release_are_refused(repository, words):
+    assert (repository.run("proofs", "--minutes", *words).returncode, repository.ran) == (2, [])
 
 
 def test_a_damaged_record_of_a_proof_counts_as_none(repository):

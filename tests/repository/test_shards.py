@@ -103,8 +103,8 @@ def test_each_source_file_has_a_guard_of_its_own_or_is_listed_as_needing_none():
 @pytest.mark.parametrize(
     ("module", "shards"),
     [
-        ("messaging/admin/alter/topic_setting.py", {"restore", "backup", "site-loss", "histories"}),
-        ("messaging/admin/alter/groups.py", {"restore", "backup", "site-loss", "histories"}),
+        ("messaging/admin/alter/topic_setting.py", {"restore", "backup", "histories"}),
+        ("messaging/admin/alter/groups.py", {"restore", "backup", "histories"}),
         ("components/dynamic/secret_files.py", {"security", "securing"}),
         ("messaging/conventions/naming.py", {"releases", "production", "restore", "hosts-loss"}),
     ],
@@ -121,6 +121,14 @@ def test_each_shard_has_minutes_within_the_limit_of_its_tier():
     assert [shard.name for shard in PROOFS if shard.minutes > MOST_MINUTES] == []
 
 
+def test_a_release_takes_two_hours_and_has_the_proofs_of_the_gate():
+    release = [shard for shard in PROOFS if shard.is_for_release]
+
+    assert sorted(shard.name for shard in release) == sorted(TABLE["release"])
+    assert sum(shard.minutes / 2 if shard.is_small else shard.minutes for shard in release) <= 120
+    assert [shard.name for shard in PROOFS if shard.gate and shard not in release] == []
+
+
 def test_ci_runs_every_test_that_needs_no_containers():
     without_containers = [
         shard for shard in SHARDS if not all(path.startswith("tests/system") for path in shard.paths)
@@ -129,9 +137,13 @@ def test_ci_runs_every_test_that_needs_no_containers():
     assert [shard.name for shard in without_containers if shard.is_proof and not shard.gate] == []
 
 
-def test_each_proof_that_loads_several_hosts_guards_its_applications_and_their_clients():
+def test_the_releases_proof_that_loads_several_hosts_guards_its_applications_and_their_clients():
     sources = {"tests/applications/sender.js", "clients/node/src/index.ts", "messaging/client/__init__.py"}
-    loading = [shard for shard in PROOFS if "tests/system/hosts/test_hosts.py" in shard.paths]
+    loading = [
+        shard
+        for shard in PROOFS
+        if shard.is_for_release and "tests/system/hosts/test_hosts.py" in shard.paths
+    ]
 
     assert loading
     assert [shard.name for shard in loading if not sources <= shard.files("ls-files")] == []

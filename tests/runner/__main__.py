@@ -40,15 +40,23 @@ def choose(parser: argparse.ArgumentParser, options: argparse.Namespace) -> list
             parser.error(f"there is no shard {' or '.join(unknown)}. `make {options.command}` has {known}")
         chosen = [named[name] for name in dict.fromkeys(only)]
     elif options.release:
-        chosen = [shard for shard in chosen if shard.is_due_for_release()]
-    if not options.changed:
+        chosen = [shard for shard in chosen if shard.is_for_release or memory.is_due(shard)]
+    if options.changed:
+        if options.command != "proofs":
+            parser.error(f"CHANGED is for `make proofs`; `make {options.command}` guards no paths")
+        base = merge_base(options.changed)
+        if not base:
+            parser.error(
+                f"CHANGED={options.changed} must be a branch or a commit that shares history with HEAD"
+            )
+        chosen = [shard for shard in chosen if shard.is_changed(base)]
+    if options.minutes is None or not chosen:
         return chosen
-    if options.command != "proofs":
-        parser.error(f"CHANGED is for `make proofs`; `make {options.command}` guards no paths")
-    base = merge_base(options.changed)
-    if not base:
-        parser.error(f"CHANGED={options.changed} must be a branch or a commit that shares history with HEAD")
-    return [shard for shard in chosen if shard.is_changed(base)]
+    if options.release or options.command not in {"proofs", "soak"}:
+        parser.error("MINUTES is for `make proofs` and `make soak`, and cannot shorten a release")
+    if options.minutes < (shortest := min(shard.minutes for shard in chosen)):
+        parser.error(f"no shard fits into MINUTES={options.minutes}: the shortest takes {shortest:g}")
+    return memory.oldest(chosen, options.minutes)
 
 
 def side_by_side(shards: Sequence[Shard], work: Callable[[Shard, str], Result], at_once: int) -> list[Result]:
@@ -92,8 +100,12 @@ def run_all(shards: Sequence[Shard], options: argparse.Namespace) -> list[Result
     """Runs the shards tier by tier, except the proofs whose earlier result holds."""
     quick, slow = ([shard for shard in shards if shard.tier == tier] for tier in ("test", "ci"))
     proofs = [shard for shard in shards if shard.is_proof]
-    recalled = {shard.name: memory.recall(shard, same_source=options.release) for shard in proofs}
-    earlier = {name: result for name, result in recalled.items() if result and not options.again}
+    recalled = {
+        shard.name: memory.recall(shard, same_source=options.release and shard.is_for_release)
+        for shard in proofs
+        if not (options.again or options.minutes)
+    }
+    earlier = {name: result for name, result in recalled.items() if result}
     say(summary.forecast([shard for shard in shards if shard.name not in earlier], len(earlier)))
     results = []
     if quick or slow:
@@ -124,7 +136,8 @@ def main() -> int:
         "--changed", default="", help="only shards that guard what was changed since this commit"
     )
     parser.add_argument("--again", action="store_true", help="also run shards whose result still holds")
-    parser.add_argument("--release", action="store_true", help="accept only results from this very source")
+    parser.add_argument("--release", action="store_true", help="the shards that a release needs")
+    parser.add_argument("--minutes", type=int, help="the shards that ran longest ago, for this long")
     parser.add_argument("--list", action="store_true", help="print the shards as JSON, and run nothing")
     parser.add_argument("--set-up", action="store_true", help="print the targets of make that they need")
     parser.add_argument("--workers", type=int, default=4, help="unit tests at a time")

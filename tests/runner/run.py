@@ -29,6 +29,8 @@ class Result:
     """Of the files that the shard guards."""
     source: str = ""
     """The fingerprint of all files, guarded or not."""
+    began_at: float = 0
+    """In seconds since 1970."""
     seconds: float = 0
     passed: int = 0
     failures: list[str] = field(default_factory=list)

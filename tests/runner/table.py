@@ -10,6 +10,7 @@ import tomllib
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import cache
 from pathlib import Path
 
 from tests.runner import versions
@@ -37,7 +38,6 @@ class Shard:
     needs: Sequence[str] = ()
     guards: Sequence[str] = ()
     gate: bool = False
-    release_guards: Sequence[str] = ()
     parallel: bool = False
     repeats: Sequence[str] = ()
     seeds: int = 0
@@ -53,15 +53,26 @@ class Shard:
         return self.name in TABLE.get("small", ())
 
     @property
+    def is_for_release(self) -> bool:
+        """Whether every release runs it."""
+        return self.name in TABLE["release"]
+
+    @property
     def paths(self) -> list[str]:
         """The folders and files that contain its tests."""
         return sorted({entry.partition("::")[0] for entry in self.tests})
 
     def files(self, *listing: str) -> set[str]:
-        """Those files of a git command's listing that it guards, or that its tests consist of."""
+        """Those files of a git command's listing that are its subject: its guards, and its tests' code.
+
+        What most proofs share, the paths `common` and the test support, is left to those of a release.
+        """
+        named = [*self.guards, "common"] if self.is_for_release else self.guards
         # One call for each guard: a pathspec that excludes would also exclude from the others.
-        guards = [TABLE["paths"].get(guard, [guard]) for guard in [*self.guards, "common"]]
+        guards = [TABLE["paths"].get(guard, [guard]) for guard in named]
         modules = used_by(ROOT, self.paths)
+        if not self.is_for_release:
+            modules -= _modules_of_release() - {*self.paths}
         pathspecs = [*guards, [*self.paths, *modules, *_pages(modules)]]
         listed = {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0")}
         return listed - {"", versions.CHANGELOG, versions.EARLY_CHANGELOG}
@@ -83,14 +94,6 @@ class Shard:
         changed = self.files("diff", "--name-only", "--no-renames", commit)
         changed = {name for name in changed if not _has_only_new_version(name, commit)}
         return bool(changed or self.files("ls-files", "--others", "--exclude-standard"))
-
-    def is_due_for_release(self) -> bool:
-        """Whether it has no `release_guards`, or one of these paths has changed since the last release."""
-        if not self.release_guards:
-            return True
-        *_, last_release = versions.released().values()
-        guards = [TABLE["paths"].get(guard, [guard]) for guard in self.release_guards]
-        return any(git("diff", "--name-only", last_release, "--", *paths) for paths in guards)
 
 
 SHARDS = [
@@ -124,6 +127,11 @@ def commit() -> str:
 def git(*words: str) -> str:
     """What git prints; raises CalledProcessError."""
     return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=True).stdout
+
+
+@cache
+def _modules_of_release() -> set[str]:
+    return used_by(ROOT, [path for shard in SHARDS if shard.is_for_release for path in shard.paths])
 
 
 def _content(name: str) -> bytes:

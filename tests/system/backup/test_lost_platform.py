@@ -1,7 +1,7 @@
 """A secured platform under load loses every volume; a new one is restored from the continuous backup.
 
 The new platform has only the project and the store. It runs the commands of the runbook "Recovery by hand".
-In the soak, the old one's brokers first restart, its backup service is killed, and its store is away.
+Before the loss, the old one's brokers restart, its backup service is killed, and its store is away.
 
 Takes Docker on Linux, `weed`, 8 GB of memory and 10 to 30 minutes for each stack. `-s` shows the figures.
 """
@@ -326,12 +326,8 @@ def compare(new, load, point, restored):
     return needed, lost
 
 
-@pytest.mark.parametrize(
-    ("stack", "is_disturbed"),
-    [("prod", False), ("dev", True), ("prod", True)],
-    ids=["prod", "dev-disturbed", "prod-disturbed"],
-)
-def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_point(sites, s3, is_disturbed):
+@pytest.mark.parametrize("stack", ["dev", "prod"])
+def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_point(sites, s3):
     old, new = sites
     with timed("first platform"):
         old.up()
@@ -339,8 +335,7 @@ def test_a_new_platform_gets_back_all_that_was_acknowledged_before_the_last_poin
     with Load(old) as load:
         prepare(old, load)
         keys = old.write_keys()
-        if is_disturbed:
-            disturb(old, s3["relay"])
+        disturb(old, s3["relay"])
         schemas = old.schemas()
         dead_letters = old.messages(QUEUE)
         to_replay = old.to_replay()

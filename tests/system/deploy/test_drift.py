@@ -277,9 +277,7 @@ def follow(site, text, pattern):
     raise AssertionError(run.text)
 
 
-@pytest.mark.parametrize("options", [(), ("--refresh",)], ids=["plain", "refreshing"])
-@pytest.mark.parametrize("name", TABLE)
-def test_an_update_mends_drift_or_its_preview_names_a_command_that_works(site, name, options):
+def play(site, name, *options):
     cell = TABLE[name]
     message = uuid.uuid4().hex
     site.messaging("topic", "produce", TOPIC, "--raw", text=message)
@@ -297,6 +295,21 @@ def test_an_update_mends_drift_or_its_preview_names_a_command_that_works(site, n
     assert is_applied()
     kept = site.messaging("topic", "consume", TOPIC, "--raw").out
     assert (base64.b64encode(message.encode()).decode() in kept) != cell.loses_messages
+
+
+@pytest.mark.parametrize("name", TABLE)
+def test_an_update_mends_drift_or_its_preview_names_a_command_that_works(site, name):
+    play(site, name)
+
+
+@pytest.mark.parametrize("name", [name for name, cell in TABLE.items() if cell.refreshing != cell.plain])
+def test_an_update_with_a_refresh_mends_more_drift_or_names_another_command(site, name):
+    play(site, name, "--refresh")
+
+
+@pytest.mark.parametrize("name", [name for name, cell in TABLE.items() if cell.refreshing == cell.plain])
+def test_an_update_with_a_refresh_treats_other_drift_like_a_plain_one(site, name):
+    play(site, name, "--refresh")
 
 
 def test_a_refresh_alone_warns_of_a_retention_that_it_would_shorten(site):
