@@ -5,7 +5,6 @@ import sys
 from unittest.mock import Mock
 
 import pytest
-from tests.unit.kafka.test_data_folder import batch
 
 from messaging.cluster.data_folder import HELD_FILE
 from messaging.cluster.stored_files import METADATA_FOLDER
@@ -13,6 +12,7 @@ from messaging.errors import CommandError
 from messaging.kafka import segments
 from messaging.operations.repair import held_logs, replica_order
 from messaging.operations.repair.changes import describe
+from tests.unit.cluster.test_data_folder import batch
 from tests.unit.operations.repair.test_batch_copies import LOG, SIZE, Folder, changed
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the scripts need GNU's tools")

@@ -8,12 +8,12 @@ from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from tests.unit.kafka.test_data_folder import batch
 
 from messaging.cluster import data_folder
 from messaging.components.plan import broker_properties
 from messaging.docker.data_folders import LOG_LEVEL_FILE
 from tests.support import harness
+from tests.unit.cluster.test_data_folder import batch
 
 KAFKA = 'trap "echo stopped; exit" TERM; echo "started $0"; while :; do sleep 0.05; done'
 WITHOUT_CONTROLLER = """

@@ -5,13 +5,13 @@ import sys
 from unittest.mock import Mock
 
 import pytest
-from tests.unit.kafka.test_data_folder import batch
 
 from messaging.errors import CommandError
 from messaging.kafka import replica_reads, segments
 from messaging.kafka.model import Partition
 from messaging.operations.repair import batch_copies, replica_order, replicas
 from messaging.operations.repair.replica_choice import ReplicaCheck, intact_copies
+from tests.unit.cluster.test_data_folder import batch
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the scripts need GNU's tools")
 BATCHES = {base: batch(base) for base in (0, 2, 4, 6)}
