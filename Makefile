@@ -87,6 +87,8 @@ check: $(VENV)/.installed ## format, lint, layers and types: what a change must 
 	@$(BIN)/ruff check .
 	@$(BIN)/lint-imports --no-cache
 	@$(BIN)/mypy
+	@.ci/lint-shell
+	@.ci/vet
 
 docs: $(VENV)/.installed ## write all generated pages: commands, configuration keys with their Python types, streams
 	@$(BIN)/python -m messaging.config.reference
