@@ -127,8 +127,8 @@ def test_the_registry_client_trusts_both_the_system_cas_and_a_given_ca(tmp_path,
         assert trusted >= {"private", "public"}
 
 
-def test_creating_a_producer_imports_only_confluent_kafka_and_requests():
-    """The packages that these two import are allowed, too."""
+def test_creating_a_producer_imports_only_what_the_clients_package_requires():
+    """The packages that these import are allowed, too."""
     addresses = {"bootstrap.servers": CLOSED_ADDRESS}, {"url": CLOSED_URL}
     code = (
         f"import json, sys, messaging.client as c; c.Producer(*{addresses}); "
@@ -143,7 +143,7 @@ def test_creating_a_producer_imports_only_confluent_kafka_and_requests():
     loaded.discard("sitecustomize")  # Debian's Python starts with it
     indirect = {"cramjam", "cython_runtime", "urllib3", "certifi", "idna", "charset_normalizer", "socks"}
     assert {name for name in loaded - indirect if not name.startswith("_")} == {
-        *("messaging", "confluent_kafka", "requests")
+        *("messaging", "confluent_kafka", "requests", "webencodings")
     }
 
 

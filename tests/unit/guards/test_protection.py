@@ -70,7 +70,7 @@ def test_destroy_removes_only_its_own_retained_volumes_and_none_on_several_hosts
     def volumes(filters):
         return {"Volumes": [{"Name": name} for name in labels if labels[name] >= {*filters["label"]}]}
 
-    client = SimpleNamespace(volumes=volumes, remove_volume=gone.add)
+    client = SimpleNamespace(volumes=volumes, remove_volume=gone.add, containers=lambda **_: [])
     monkeypatch.setattr(kept_volumes, "connected", lambda _: nullcontext(client))
 
     kept_volumes.KeptVolumesProvider().delete("volumes", engine.named("kafka-kept-volumes").inputs)
