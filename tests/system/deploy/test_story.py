@@ -208,7 +208,7 @@ def test_names_and_ports_that_are_taken_are_refused_by_name(platform, tmp_path):
 def test_preview_reports_all_invalid_settings_at_once_with_an_example(platform):
     file = platform.root / "Pulumi.dev.yaml"
     with edited(file) as stack:
-        stack["config"] |= {"messaging:portOfset": 1, "messaging:cluster": {"heap": "much", "brokers": 0}}
+        stack["config"] |= {"messaging:portOfset": 1, "messaging:cluster": {"heap": "1.5g", "brokers": 0}}
         file.write_text(yaml.safe_dump(stack))
 
         refused = platform.pulumi("preview", check=False)
@@ -216,7 +216,8 @@ def test_preview_reports_all_invalid_settings_at_once_with_an_example(platform):
     assert refused.code != 0
     for expected in ("portOfset", "cluster.heap", "cluster.brokers", file.name):
         assert expected in refused.text, refused.text
-    assert re.search(r"config:\n +messaging:cluster:\n +brokers: 1\n", refused.text)
+    assert re.search(r"config:\n +messaging:cluster:\n +heap: 1536m\n", refused.text)
+    assert "brokers: 1" not in refused.text, "a default is never offered in place of a given value"
     assert "Traceback" not in refused.text
     assert refused.text.partition("Diagnostics:")[2].count("error:") == 1, "it is told once"
 
