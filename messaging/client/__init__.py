@@ -2,6 +2,7 @@
 
 from messaging.client.consumer import Consumer
 from messaging.client.errors import InvalidMessage, SettingsError, Unavailable, Undelivered, Unprocessable
+from messaging.client.handles import StreamHandle
 from messaging.client.health import Health
 from messaging.client.message import Message
 from messaging.client.producer import Producer
@@ -17,6 +18,7 @@ __all__ = [
     "Producer",
     "RegistryError",
     "SettingsError",
+    "StreamHandle",
     "Unavailable",
     "Undelivered",
     "Unprocessable",

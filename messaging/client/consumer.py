@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent import futures
 from functools import partial
-from typing import Any
+from typing import Any, Literal, Unpack, overload
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException
@@ -31,11 +31,13 @@ from messaging.client.damage import DamageGate
 from messaging.client.errors import SettingsError
 from messaging.client.fetching import BATCH
 from messaging.client.handlers import handler_of
+from messaging.client.handles import Readable, Streams, listed, name_of
 from messaging.client.health import STALLED_SECONDS, Health, Vitals
 from messaging.client.known_brokers import BrokerWatcher
 from messaging.client.log_ends import LogEnds
 from messaging.client.login import LoginWatcher, create_admin
 from messaging.client.message import Message
+from messaging.client.options import ConsumerOptions
 from messaging.client.partition import AssignedPartition, Partition
 from messaging.client.processor import Work, reason_of
 from messaging.client.producer import Producer
@@ -62,11 +64,72 @@ DRAIN_SECONDS = 300.0
 class Consumer:
     """Reads streams for a consumer group, and calls a function with each message."""
 
+    @overload
+    def __init__[Value, Key](
+        self,
+        topics: Streams[Value, Key],
+        group: str,
+        handle: Callable[[Message[Value, Key]], Any],
+        *,
+        batch_size: None = None,
+        tombstones: Literal[False] = False,
+        **options: Unpack[ConsumerOptions],
+    ) -> None: ...
+
+    @overload
+    def __init__[Value, Key](
+        self,
+        topics: Streams[Value, Key],
+        group: str,
+        handle: Callable[[list[Message[Value, Key]]], Any],
+        *,
+        batch_size: int,
+        tombstones: Literal[False] = False,
+        **options: Unpack[ConsumerOptions],
+    ) -> None: ...
+
+    @overload
+    def __init__[Value, Key](
+        self,
+        topics: Streams[Value, Key],
+        group: str,
+        handle: Callable[[Message[Value | None, Key]], Any],
+        *,
+        batch_size: None = None,
+        tombstones: bool,
+        **options: Unpack[ConsumerOptions],
+    ) -> None: ...
+
+    @overload
+    def __init__[Value, Key](
+        self,
+        topics: Streams[Value, Key],
+        group: str,
+        handle: Callable[[list[Message[Value | None, Key]]], Any],
+        *,
+        batch_size: int,
+        tombstones: bool,
+        **options: Unpack[ConsumerOptions],
+    ) -> None: ...
+
+    @overload
     def __init__(
         self,
         topics: str | Sequence[str],
         group: str,
         handle: Callable[[Message], Any] | Callable[[list[Message]], Any],
+        *,
+        batch_size: int | None = None,
+        tombstones: bool = False,
+        plain: bool = False,
+        **options: Unpack[ConsumerOptions],
+    ) -> None: ...
+
+    def __init__(
+        self,
+        topics: str | Readable | Sequence[str | Readable],
+        group: str,
+        handle: Callable[[Any], Any],
         *,
         kafka: Mapping[str, Any] | None = None,
         registry: Mapping[str, str] | None = None,
@@ -89,7 +152,8 @@ class Consumer:
         """Checks the arguments. The consumer connects only in `run` or `run_async`.
 
         Args:
-            topics: the name of a topic, or a list of names.
+            topics: a stream's handle or a topic's name, or a list of them. With a handle, the handler gets
+                the fields of the handle's version.
             group: the consumer group.
             handle: processes a message: in order within a partition, concurrently across partitions.
                 It may be `async`, for `run_async`. The consumer waits for futures and awaitables that it
@@ -152,7 +216,8 @@ class Consumer:
         self._rules.check_types("Consumer(topics, group, handle, ...)")
         if isinstance(stop_timeout, bool) or not isinstance(stop_timeout, int | float):
             raise TypeError(f"stop_timeout must be a number of seconds, got {stop_timeout!r}")
-        self._topics = [topics] if isinstance(topics, str) else list(topics)
+        streams = listed(topics)
+        self._topics = [name_of(stream) for stream in streams]
         kafka, registry = settings.complete(kafka, registry)
         kafka = {"client.id": service, **kafka} if service else kafka
         patterns = [topic for topic in self._topics if topic.startswith("^")]
@@ -177,7 +242,7 @@ class Consumer:
         self._log_ends = LogEnds()
         self._dead_letter_settings = settings.dead_letter_producer(kafka)
         self._registry = registry
-        self._reading = Reading(Codec(settings.registry(registry)), plain=plain)
+        self._reading = Reading(Codec(settings.registry(registry)), plain=plain, streams=streams)
         self._partitions: dict[tuple[str, int], Partition] = {}
         self._freed = threading.Event()
         self._stop = Stop(stop_timeout)

@@ -1,7 +1,8 @@
 """The message that a handler gets."""
 
-from typing import Any, Protocol
+from typing import Any, Generic, Protocol
 
+from messaging.client.handles import Key_co, Value_co
 from messaging.client.letters import Headers
 
 
@@ -18,8 +19,8 @@ class RecordDecoder(Protocol):
         """Decodes a value as an instance of a generated class."""
 
 
-class Message:
-    """A message of a stream, decoded by its schema."""
+class Message(Generic[Value_co, Key_co]):  # noqa: UP046 - an inferred variance would be invariant
+    """A message of a stream, decoded by its schema: `Message[Value]` or `Message[Value, Key]`."""
 
     __slots__ = (
         "_codec",
@@ -36,7 +37,7 @@ class Message:
 
     def __init__(self, value: Any, record: Any, codec: RecordDecoder, attempt: int = 1) -> None:
         """Wraps a record of confluent-kafka. In tests, use `messaging.client.testing.message` instead."""
-        self.value = value
+        self.value: Value_co = value
         """The decoded value, or bytes in a plain topic. None is a tombstone: the key is deleted."""
         self.attempt = attempt
         """The number of this attempt to process the message, starting at 1."""
@@ -56,9 +57,10 @@ class Message:
         return f"<Message {self.topic} {self.partition}:{self.offset}>"
 
     @property
-    def key(self) -> Any:
+    def key(self) -> Key_co:
         """The key, decoded by the key schema if there is one, otherwise text or bytes; None without a key."""
-        return self._codec.key(self._key, self.topic)
+        key: Key_co = self._codec.key(self._key, self.topic)
+        return key
 
     @property
     def raw_key(self) -> bytes | None:

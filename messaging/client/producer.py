@@ -13,12 +13,13 @@ from concurrent import futures
 from copy import deepcopy
 from functools import partial
 from types import TracebackType
-from typing import Any, Never, Self
+from typing import Any, Never, Self, overload
 
 from messaging.client import placement, results, settings
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery, Unseen, undelivered
 from messaging.client.errors import SettingsError, Unavailable
+from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.pacing.pacer import Pacer
 from messaging.client.placement import Placement, Timestamp
@@ -89,9 +90,33 @@ class Producer:
         self._is_closed = False
         atexit.register(self._close_at_exit)
 
+    @overload
+    def send[Key, Input](
+        self,
+        topic: StreamHandle[Any, Key, Input],
+        value: Given[Input] | None,
+        *,
+        key: Given[Key] | None = None,
+        headers: _Headers = (),
+        partition: int | None = None,
+        timestamp: Timestamp | None = None,
+    ) -> Delivery: ...
+
+    @overload
     def send(
         self,
         topic: str,
+        value: Any,
+        *,
+        key: Any = None,
+        headers: _Headers = (),
+        partition: int | None = None,
+        timestamp: Timestamp | None = None,
+    ) -> Delivery: ...
+
+    def send(
+        self,
+        topic: str | StreamHandle,
         value: Any,
         *misplaced: Never,
         key: Any = None,
@@ -119,6 +144,7 @@ class Producer:
             RegistryError: the schema cannot be fetched.
             TypeError: an argument is unknown, misplaced or of a wrong type.
         """
+        topic = name_of(topic)
         if misplaced or unknown or not isinstance(topic, str):
             raise _argument_error(_SEND, topic, misplaced, unknown)
         self._check()
@@ -141,7 +167,7 @@ class Producer:
 
     def send_bytes(
         self,
-        topic: str,
+        topic: str | Readable,
         value: bytes | None,
         key: bytes | None = None,
         headers: _Headers = (),
@@ -151,6 +177,7 @@ class Producer:
         **unknown: Never,
     ) -> Delivery:
         """Writes bytes as they are. Like `send`, it may block, except in an event loop."""
+        topic = name_of(topic)
         if unknown or not (isinstance(topic, str) and isinstance(value, _BYTES) and isinstance(key, _BYTES)):
             raise _argument_error(_SEND_BYTES, topic, (), unknown)
         self._check()
@@ -349,7 +376,7 @@ def _argument_error(
     call: str, topic: object, misplaced: Sequence[object], unknown: Mapping[str, object]
 ) -> TypeError:
     if not isinstance(topic, str):
-        problem = f"the topic must be a str, but is a {type(topic).__name__}"
+        problem = f"the topic must be a str or a StreamHandle, but is a {type(topic).__name__}"
     elif unknown:
         problem = f"there is no argument {', '.join(unknown)}"
     else:

@@ -1,9 +1,11 @@
 """Turns records into messages: decoded in a stream, as bytes in a plain topic."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from messaging.client.codec import Codec, plain_key
 from messaging.client.errors import Abandoned, SettingsError, Unreadable
+from messaging.client.handles import Readable
 from messaging.client.message import Message, RecordDecoder
 from messaging.registry import wire
 
@@ -58,7 +60,9 @@ class _PresumedBytes(Bytes):
 class Reading:
     """Chooses the decoder of each topic once, when the registry has answered. Thread-safe."""
 
-    def __init__(self, codec: Codec, *, plain: bool) -> None:
+    def __init__(self, codec: Codec, *, plain: bool, streams: Iterable[str | Readable] = ()) -> None:
+        """The handles among `streams` decide how their topics are read."""
+        self._handles = {stream.name: stream for stream in streams if isinstance(stream, Readable)}
         self._codec = codec
         self._by_id = _ById(codec)
         self._plain = plain
@@ -80,7 +84,8 @@ class Reading:
         return self._choose(stream) is self._codec and self._codec.newest(f"{stream}-value") is None
 
     def _choose(self, topic: str) -> RecordDecoder:
-        if self._plain:
+        handle = self._handles.get(topic)
+        if self._plain or (handle and handle.is_plain):
             return Bytes()
         is_stream = (
             topic not in self.without_queues

@@ -3,13 +3,13 @@
 import asyncio
 import sys
 import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pprint import pformat
-from typing import Any, TypedDict, Unpack
+from typing import Any, Unpack
 
 from messaging.client import letters
 from messaging.client.batches import Collector
@@ -17,6 +17,7 @@ from messaging.client.breaker import Breaker
 from messaging.client.errors import Abandoned, SettingsError
 from messaging.client.handlers import Handler, handler_of
 from messaging.client.message import Message
+from messaging.client.options import HandlingOptions
 from messaging.client.processor import Processor, Work
 from messaging.client.results import Caller
 from messaging.client.rules import Event, Rules
@@ -26,30 +27,22 @@ from messaging.client.threads import in_event_loop, in_thread
 _CALL = "deliver(handle, [message(value), ...], ...)"
 
 
-class Options(TypedDict, total=False):
+class Options(HandlingOptions, total=False):
     """The arguments of `Consumer` that need no cluster, with the same meanings and defaults."""
 
     group: str
-    service: str
-    attempts: int
-    retry_delay: float | Sequence[float] | None
     batch_size: int | None
-    batch_wait: float | None
-    concurrency: int | None
-    breaker: int
-    outages: tuple[type[Exception], ...]
-    always_wait: bool | None
     tombstones: bool
-    dead_letters: bool
-    tracing: bool
-    watch: Callable[[Event], Any]
+
+
+type _Handle[Value, Key] = Callable[[Message[Value, Key]], Any] | Callable[[list[Message[Value, Key]]], Any]
 
 
 @dataclass(frozen=True, slots=True)
-class DeadLetter:
+class DeadLetter[Value = Any, Key = Any]:
     """A message that a consumer would send to a dead letter queue."""
 
-    message: Message
+    message: Message[Value, Key]
     error: BaseException
     """What the handler raised last."""
     error_class: str
@@ -58,16 +51,18 @@ class DeadLetter:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class Outcome[Value = Any, Key = Any]:
     """What became of the given messages. A replay for another group is in none of the lists."""
 
-    processed: list[Message] = field(default_factory=list)
-    dead_letters: list[DeadLetter] = field(default_factory=list)
-    waiting: list[Message] = field(default_factory=list)
+    processed: list[Message[Value, Key]] = field(default_factory=list)
+    dead_letters: list[DeadLetter[Value, Key]] = field(default_factory=list)
+    waiting: list[Message[Value, Key]] = field(default_factory=list)
     """Messages that wait for an outage to end, and all later ones of their partitions or keys."""
 
 
-def deliver(handle: Callable[[Any], Any], messages: Iterable[Message], **options: Unpack[Options]) -> Outcome:
+def deliver[Value, Key](
+    handle: _Handle[Value, Key], messages: Iterable[Message[Value, Key]], **options: Unpack[Options]
+) -> Outcome[Value, Key]:
     """Passes messages to a handler as `Consumer.run` would, with the same options, but skips all delays.
 
     After `breaker` outages in a row (5 by default), the rest of the partition counts as `waiting`. With
@@ -83,9 +78,9 @@ def deliver(handle: Callable[[Any], Any], messages: Iterable[Message], **options
     return run()
 
 
-async def deliver_async(
-    handle: Callable[[Any], Any], messages: Iterable[Message], **options: Unpack[Options]
-) -> Outcome:
+async def deliver_async[Value, Key](
+    handle: _Handle[Value, Key], messages: Iterable[Message[Value, Key]], **options: Unpack[Options]
+) -> Outcome[Value, Key]:
     """Like `deliver`, but as `Consumer.run_async` would: it awaits the handler in the caller's event loop."""
     rules = _rules(handle, options)
     ended = threading.Event()

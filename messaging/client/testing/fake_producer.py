@@ -6,12 +6,13 @@ from collections.abc import Callable, Mapping
 from copy import deepcopy
 from os import PathLike
 from pathlib import Path
-from typing import Any, NamedTuple, Never, cast
+from typing import Any, NamedTuple, Never, cast, overload
 
 from messaging.client import refusals
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery
 from messaging.client.errors import SettingsError
+from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.message import Message
 from messaging.client.placement import Placement, Timestamp
@@ -64,9 +65,33 @@ class FakeProducer(Producer):
         super().__init__(inject=inject, tracing=tracing)
         atexit.unregister(self._close_at_exit)
 
+    @overload
+    def send[Key, Input](
+        self,
+        topic: StreamHandle[Any, Key, Input],
+        value: Given[Input] | None,
+        *,
+        key: Given[Key] | None = None,
+        headers: _Headers = (),
+        partition: int | None = None,
+        timestamp: Timestamp | None = None,
+    ) -> Delivery: ...
+
+    @overload
     def send(
         self,
         topic: str,
+        value: Any,
+        *,
+        key: Any = None,
+        headers: _Headers = (),
+        partition: int | None = None,
+        timestamp: Timestamp | None = None,
+    ) -> Delivery: ...
+
+    def send(
+        self,
+        topic: str | StreamHandle,
         value: Any,
         *misplaced: Never,
         key: Any = None,
@@ -90,12 +115,15 @@ class FakeProducer(Producer):
             )
             if len(self.sent) > count:
                 encoded = self.sent[-1]
-                key = self._codec.key(encoded.key, topic) if key is None else deepcopy(key)
+                key = self._codec.key(encoded.key, encoded.topic) if key is None else deepcopy(key)
                 self.sent[-1] = encoded._replace(key=key, value=deepcopy(value))
         return delivery
 
-    def messages(self, topic: str) -> list[Message]:
+    def messages[Value = Any, Key = Any](
+        self, topic: str | Readable[Value, Key]
+    ) -> list[Message[Value, Key]]:
         """Returns a topic's messages as a consumer would read them, with the schema's defaults and types."""
+        topic = name_of(topic)
         if topic not in self._topics.records:
             raise SettingsError(refusals.topics_missing([topic]))
         reading = Reading(self._codec, plain=any(entry.name == topic for entry in self._catalogue.topics))

@@ -3,8 +3,9 @@
 import time
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy, deepcopy
-from typing import Any
+from typing import Any, TypedDict, Unpack, overload
 
+from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.message import Message
 from messaging.client.reading import Bytes
@@ -45,12 +46,50 @@ class _AsGiven(Bytes):
         )
 
 
+class _Details(TypedDict, total=False):
+    headers: GivenHeaders
+    partition: int
+    offset: int
+    timestamp: int | None
+    attempt: int
+
+
+@overload
+def message[Value, Key](
+    value: None,
+    *,
+    key: Given[Key] | None = None,
+    topic: Readable[Value, Key],
+    **details: Unpack[_Details],
+) -> Message[Value | None, Key]: ...
+
+
+@overload
+def message[Value, Key, Input](
+    value: Given[Input],
+    *,
+    key: Given[Key] | None = None,
+    topic: StreamHandle[Value, Key, Input],
+    **details: Unpack[_Details],
+) -> Message[Value, Key]: ...
+
+
+@overload
+def message(
+    value: Any,
+    *,
+    key: Any = None,
+    topic: str = "test",
+    **details: Unpack[_Details],
+) -> Message: ...
+
+
 def message(
     value: Any,
     *,
     key: Any = None,
     headers: GivenHeaders = (),
-    topic: str = "test",
+    topic: str | Readable = "test",
     partition: int = 0,
     offset: int = 0,
     timestamp: int | None = None,
@@ -72,7 +111,7 @@ def message(
     """
     if timestamp is None:
         timestamp = time.time_ns() // 1_000_000
-    record = FakeRecord(value, key, header_pairs(headers), (topic, partition, offset), timestamp)
+    record = FakeRecord(value, key, header_pairs(headers), (name_of(topic), partition, offset), timestamp)
     return Message(value, record, _AsGiven(), attempt)
 
 
