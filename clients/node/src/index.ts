@@ -1,11 +1,13 @@
 export { Kafka, logLevel } from "kafkajs";
 
 export { InvalidMessage, RegistryError, SettingsError, Unavailable, Unprocessable } from "./errors";
+export { type BatchConsumerOptions, Consumer, type ConsumerOptions } from "./consuming/consumer";
 export type { Health } from "./consuming/health";
 export { Message } from "./consuming/message";
 export type { BatchHandler, Handler } from "./consuming/processor";
-export { Producer } from "./sending/producer";
+export { Producer, type SendOptions } from "./sending/producer";
 export type { RegistrySettings } from "./registry";
 export type { BatchOptions, Event } from "./consuming/rules";
 export { ErrorHandlingService, type Options } from "./consuming/service";
+export { type InputOf, type KeyOf, type MessageOf, type SchemaDefinition, type Stream, type StreamDefinition, StreamHandle } from "./streamHandle";
 export type { Settings } from "./transport";

@@ -3,7 +3,7 @@
 import type { Decoder } from "./reading";
 import { grouped, type Headers, type Rec } from "../transport";
 
-export class Message<Value = any> {
+export class Message<Value = any, Key = any> {
   readonly topic: string;
   readonly partition: number;
   /**
@@ -37,8 +37,8 @@ export class Message<Value = any> {
   }
 
   /** By its schema if the stream has one for keys, else text or bytes; null if there is none. */
-  get key(): any {
-    return this.#codec.key(this.topic, this.#key);
+  get key(): Key {
+    return this.#codec.key(this.topic, this.#key) as Key;
   }
 
   /** The key's bytes, as Kafka has them; null if there is none. */

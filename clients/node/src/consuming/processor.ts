@@ -22,9 +22,9 @@ const LONGEST_DELAY = 5_000;
 const LOOK_MS = 100;
 
 /** Processes a message. The consumer waits for a promise that it returns, or for an array of them. */
-export type Handler = (message: Message) => unknown;
+export type Handler<Given = Message> = (message: Given) => unknown;
 /** Processes messages of one partition, which are in order. After a failure, it gets parts of them again. */
-export type BatchHandler = (messages: Message[]) => unknown;
+export type BatchHandler<Given = Message> = (messages: Given[]) => unknown;
 export type Handling = { handle: Handler; isBatch?: false } | { handle: BatchHandler; isBatch: true };
 
 export type Work = Handling &

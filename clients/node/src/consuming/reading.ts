@@ -4,6 +4,7 @@ import { isUtf8 } from "node:buffer";
 
 import { type Codec, idOf } from "../codec";
 import { Fatal, SettingsError, Unreadable } from "../errors";
+import { handleOf, type Stream } from "../streamHandle";
 
 /** Reads the parts of a record, once `fetch` has its schemas. */
 export interface Decoder extends Pick<Codec, "fetch" | "value" | "key"> {
@@ -52,10 +53,16 @@ export class Reading implements Decoder {
   readonly withoutQueues = new Set<string>();
   readonly #decoders = new Map<string, Decoder>();
 
+  /** Those of `streams` that are handles are read with their own schemas. */
   constructor(
     private readonly codec: Codec,
     private readonly isPlain: boolean,
-  ) {}
+    streams: readonly Stream[] = [],
+  ) {
+    for (const handle of streams.flatMap((stream) => handleOf(stream) ?? [])) {
+      if (!handle.definition.value) this.#decoders.set(handle.name, BYTES);
+    }
+  }
 
   /** Whether it is a stream, and has no schema for values. */
   async lacksSchema(stream: string): Promise<boolean> {

@@ -134,11 +134,12 @@ export function* ruleFaults(options: RuleOptions): Generator<string> {
   }
 }
 
-export function* batchFaults(options: BatchOptions, { concurrency }: RuleOptions): Generator<string> {
+/** `names` are those by which the program has given the options. */
+export function* batchFaults(options: BatchOptions, { concurrency }: RuleOptions, names = { size: "size", waitMs: "waitMs" }): Generator<string> {
   if (concurrency !== undefined) yield "concurrency is for single messages: remove it, or process no batches";
   const { size, waitMs } = boundsOf(options);
-  if (!Number.isInteger(size) || size < 1 || size > LARGEST_BATCH) yield `size must be from 1 to ${LARGEST_BATCH}, got ${size}`;
-  if (!isTime(waitMs)) yield `waitMs must be from 0 to ${LONGEST_CHOICE_MS}, got ${waitMs}`;
+  if (!Number.isInteger(size) || size < 1 || size > LARGEST_BATCH) yield `${names.size} must be from 1 to ${LARGEST_BATCH}, got ${size}`;
+  if (!isTime(waitMs)) yield `${names.waitMs} must be from 0 to ${LONGEST_CHOICE_MS}, got ${waitMs}`;
 }
 
 function isTime(milliseconds: number): boolean {

@@ -21,6 +21,7 @@ import { BATCH_DEFAULTS, batchFaults, type BatchOptions, boundsOf, notRules, RUL
 import { Scheduler } from "../byKey/scheduler";
 import { check, type Connection, connection, ofConsumer, ofLetters, type RegistryAddress } from "../settings";
 import { endProcessAfter, endsBefore, STOP_MS } from "./stopping";
+import { type MessageOf, nameOf, notStream, type Stream } from "../streamHandle";
 import { Throttle } from "../byKey/throttle";
 import { loadTracing, tracedIf } from "../tracing";
 import type { Settings, Take, TakeBatches } from "../transport";
@@ -49,7 +50,7 @@ export interface Options extends RuleOptions {
 
 const DEFAULTS = { logicalTypes: false, plain: false, stopTimeoutMs: STOP_MS };
 const HEALTH_DEFAULTS = { stalledAfterMs: 60_000 };
-const OPTIONS = [...RULE_OPTIONS, ...Object.keys(DEFAULTS), "schemaRegistry", "consumer"];
+export const OPTIONS = [...RULE_OPTIONS, ...Object.keys(DEFAULTS), "schemaRegistry", "consumer"];
 
 export class ErrorHandlingService {
   readonly #options: Options;
@@ -68,11 +69,7 @@ export class ErrorHandlingService {
    * to the development platform.
    */
   constructor(kafka?: Kafka | Settings, options: Options = {}) {
-    const mistake =
-      notOptions("the second argument", options, OPTIONS) ??
-      notLike(options, DEFAULTS) ??
-      notRules(options) ??
-      notOptions("the option consumer", options.consumer ?? {}, CONSUMER_OPTIONS);
+    const mistake = notOptions("the second argument", options, OPTIONS) ?? notServiceOptions(options);
     if (mistake) throw new TypeError(`${mistake}. Call new ErrorHandlingService(kafka, { ${OPTIONS.join(", ")} })`);
     this.#options = { ...options };
     const wrong = [
@@ -91,7 +88,9 @@ export class ErrorHandlingService {
   }
 
   /** Calls `handle` with each message until `stop`, SIGTERM or SIGINT. */
-  async consume(topics: string | string[], groupId: string, handle: Handler, ...rest: never[]): Promise<void> {
+  consume(topics: string | string[], groupId: string, handle: Handler): Promise<void>;
+  consume<Given extends Stream>(streams: Given | readonly Given[], groupId: string, handle: Handler<NoInfer<MessageOf<Given>>>): Promise<void>;
+  async consume(topics: Stream | readonly Stream[], groupId: string, handle: Handler, ...rest: never[]): Promise<void> {
     const mistake = notConsume(topics, groupId, handle) ?? tooMany(rest);
     if (mistake) throw new TypeError(`${mistake}. Call consume(topics, groupId, handle)`);
     await this.#run([topics].flat(), groupId, { handle: tracked(handle, this.#stopped.signal) }, {});
@@ -101,7 +100,9 @@ export class ErrorHandlingService {
    * Like `consume`, but calls `handle` with an array of messages of one partition, in order. A batch that fails is
    * halved until the messages at fault are alone; only these become dead letters.
    */
-  async consumeBatches(topics: string | string[], groupId: string, handle: BatchHandler, batches: BatchOptions = {}, ...rest: never[]): Promise<void> {
+  consumeBatches(topics: string | string[], groupId: string, handle: BatchHandler, batches?: BatchOptions): Promise<void>;
+  consumeBatches<Given extends Stream>(streams: Given | readonly Given[], groupId: string, handle: BatchHandler<NoInfer<MessageOf<Given>>>, batches?: BatchOptions): Promise<void>;
+  async consumeBatches(topics: Stream | readonly Stream[], groupId: string, handle: BatchHandler, batches: BatchOptions = {}, ...rest: never[]): Promise<void> {
     const mistake =
       notConsume(topics, groupId, handle) ??
       notOptions("the fourth argument", batches, Object.keys(BATCH_DEFAULTS)) ??
@@ -113,7 +114,8 @@ export class ErrorHandlingService {
     await this.#run([topics].flat(), groupId, { handle: tracked(handle, this.#stopped.signal), isBatch: true }, batches);
   }
 
-  async #run(names: string[], groupId: string, handling: Handling, batches: BatchOptions): Promise<void> {
+  async #run(streams: Stream[], groupId: string, handling: Handling, batches: BatchOptions): Promise<void> {
+    const names = streams.map(nameOf);
     const { logicalTypes, plain = false, stopTimeoutMs, consumer = {} } = this.#options;
     const rules = rulesOf(this.#options);
     let received: NodeJS.Signals | undefined;
@@ -128,7 +130,7 @@ export class ErrorHandlingService {
     try {
       const { kafka: given, registry, log } = await this.#connection;
       const kafka = { ...(rules.service && { "client.id": rules.service }), ...given };
-      const codec = new Reading(new Codec(registry, undefined, logicalTypes, this.#stopped.signal), plain);
+      const codec = new Reading(new Codec(registry, undefined, logicalTypes, this.#stopped.signal), plain, streams);
       letters = rules.enableDLQ ? new LibrdkafkaWriter(ofLetters(kafka), log) : undefined;
       reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log, stopTimeoutMs);
       const absent = new Set<string>();
@@ -184,12 +186,7 @@ export class ErrorHandlingService {
     groupId: string,
     absent: Set<string>,
   ): Promise<void> {
-    const patterns = topics.filter((topic) => topic.startsWith("^"));
-    const wrong = [
-      ...(topics.length && topics.every(Boolean) ? [] : ["there is no topic to read"]),
-      ...(patterns.length ? [`${patterns.join(" and ")} is a pattern: topics are given by name`] : []),
-      ...(groupId ? [] : ["groupId must not be empty"]),
-    ];
+    const wrong = topicFaults(topics, groupId);
     if (wrong.length) throw new SettingsError(wrong.join("; "));
     await reader.start();
     const streams = [...new Set(topics.map(streamOf))];
@@ -227,8 +224,22 @@ function takerOf(work: Work, batches: BatchOptions, outages: number): Take | Tak
   return work.isBatch ? { ...boundsOf(batches), take: processor.takeBatch.bind(processor) } : processor.take.bind(processor);
 }
 
-function notConsume(topics: unknown, groupId: unknown, handle: unknown): string | undefined {
-  const mistakes = [...[topics].flat().map((name) => notText("topic", name)), notText("groupId", groupId), notCallback("handler", handle)];
+export function notServiceOptions(options: Options): string | undefined {
+  return notLike(options, DEFAULTS) ?? notRules(options) ?? notOptions("the option consumer", options.consumer ?? {}, CONSUMER_OPTIONS);
+}
+
+export function topicFaults(streams: Stream[], groupId: string): string[] {
+  const topics = streams.map(nameOf);
+  const patterns = topics.filter((topic) => topic.startsWith("^"));
+  return [
+    ...(topics.length && topics.every(Boolean) ? [] : ["there is no topic to read"]),
+    ...(patterns.length ? [`${patterns.join(" and ")} is a pattern: topics are given by name`] : []),
+    ...(groupId ? [] : ["groupId must not be empty"]),
+  ];
+}
+
+export function notConsume(topics: unknown, groupId: unknown, handle: unknown): string | undefined {
+  const mistakes = [...[topics].flat().map(notStream), notText("groupId", groupId), notCallback("handler", handle)];
   return mistakes.find(Boolean);
 }
 

@@ -3,17 +3,23 @@
 import type { Kafka } from "kafkajs";
 
 import { Codec, type Encoded } from "../codec";
-import { notBytes, notHeaders, notLike, notOptions, notText, tooMany } from "../mistakes";
+import { notBytes, notHeaders, notLike, notOptions, tooMany } from "../mistakes";
 import { PLACEMENT_OPTIONS, placementOf, type PlacementOptions } from "./placement";
 import type { RegistrySettings } from "../registry";
 import { notInject, notInjected } from "../results";
 import { type Connection, connection, mayPace, ofProducer, type RegistryAddress } from "../settings";
+import { type InputOf, type KeyOf, nameOf, notStream, type Stream } from "../streamHandle";
 import { loadTracing, type Tracing } from "../tracing";
 import { type Header, type Headers, listed, type Outgoing, type Settings, type Writer } from "../transport";
 import { snapshot } from "../values";
 import { LibrdkafkaWriter } from "./writer";
 
 const SEND_OPTIONS = ["key", "headers", ...PLACEMENT_OPTIONS];
+
+export interface SendOptions<Key = unknown> extends PlacementOptions {
+  key?: Key | null | undefined;
+  headers?: Headers;
+}
 
 /** What a producer works with. FakeProducer passes its own in the place of Kafka's settings. */
 export class Parts {
@@ -67,15 +73,18 @@ export class Producer {
    * Writes a message by the newest schema of its stream; null says that the key is gone. Resolves to its offset once
    * all in-sync replicas have it. A key that is not given is taken from the value's fields of the same names.
    */
-  send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } & PlacementOptions = {}, ...rest: never[]): Promise<string> {
-    const mistake =
-      notText("topic", topic) ?? notOptions("the third argument", more, SEND_OPTIONS) ?? notHeaders(more.headers) ?? tooMany(rest);
+  send(topic: string, value: unknown, more?: SendOptions, ...rest: never[]): Promise<string>;
+  /** Writes a message by the schemas of a handle; null says that the key is gone. Resolves to its offset once all in-sync replicas have it. */
+  send<Given extends Stream>(stream: Given, value: NoInfer<InputOf<Given>> | null, more?: SendOptions<NoInfer<KeyOf<Given>>>, ...rest: never[]): Promise<string>;
+  send(stream: Stream, value: unknown, more: SendOptions = {}, ...rest: never[]): Promise<string> {
+    const mistake = notStream(stream) ?? notOptions("the third argument", more, SEND_OPTIONS) ?? notHeaders(more.headers) ?? tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers, partition, timestamp })`));
+    const topic = nameOf(stream);
     if (!this.#tracing) return this.#send(topic, value, more);
     return this.#tracing.send(topic, (ofSpan) => this.#send(topic, value, { ...more, headers: { ...more.headers, ...ofSpan } }), more.headers);
   }
 
-  #send(topic: string, value: unknown, more: { key?: unknown; headers?: Headers } & PlacementOptions): Promise<string> {
+  #send(topic: string, value: unknown, more: SendOptions): Promise<string> {
     const carrier: Record<string, string> = {};
     const unfinished = notInjected(this.#inject?.(carrier));
     if (unfinished) return Promise.reject(new TypeError(unfinished));
@@ -91,7 +100,7 @@ export class Producer {
 
   /** Writes a message as it is. */
   sendBytes(
-    topic: string,
+    stream: Stream,
     value: Buffer | null,
     key: Buffer | null = null,
     headers: Headers = {},
@@ -99,13 +108,14 @@ export class Producer {
     ...rest: never[]
   ): Promise<string> {
     const mistake =
-      notText("topic", topic) ??
+      notStream(stream) ??
       notBytes("value", value) ??
       notBytes("key", key) ??
       notHeaders(headers) ??
       notOptions("the fifth argument", more, PLACEMENT_OPTIONS) ??
       tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call sendBytes(topic, value, key, headers, { partition, timestamp })`));
+    const topic = nameOf(stream);
     const encoded = { value: bytesOf(value), key: bytesOf(key) };
     if (!this.#tracing) return this.#write(topic, headers, more, () => encoded);
     return this.#tracing.send(topic, (ofSpan) => this.#write(topic, { ...headers, ...ofSpan }, more, () => encoded), headers);

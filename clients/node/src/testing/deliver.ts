@@ -24,9 +24,12 @@ export interface DeliverOptions extends RuleOptions {
   group?: string;
 }
 
+/** Only the messages of a handle, whose keys have a type, must fit the handler. */
+type Checked<Given extends Message> = NoInfer<unknown extends Given["key"] ? Message : Given>;
+
 /** A message that a consumer would give up. */
-export interface DeadLetter {
-  message: Message;
+export interface DeadLetter<Given = Message> {
+  message: Given;
   /** What the handler threw last. */
   error: unknown;
   errorClass: DeadLetterClass;
@@ -34,11 +37,11 @@ export interface DeadLetter {
 }
 
 /** What became of the given messages. A replay for another group is in none of the lists. */
-export interface Outcome {
-  processed: Message[];
-  deadLetters: DeadLetter[];
+export interface Outcome<Given = Message> {
+  processed: Given[];
+  deadLetters: DeadLetter<Given>[];
   /** Messages that wait for the end of an outage, with all after them in their partition, or with `concurrency` of their key. */
-  waiting: Message[];
+  waiting: Given[];
 }
 
 /**
@@ -46,13 +49,17 @@ export interface Outcome {
  * rest of the partition counts as `waiting`. With `concurrency`, that many keys are processed at once, and only the
  * rest of the key waits. Rejects with whatever would end a consumer.
  */
-export function deliver(handle: Handler, messages: readonly Message[], options: DeliverOptions = {}): Promise<Outcome> {
-  return run({ handle }, messages, options);
+export function deliver<Given extends Message = Message>(handle: Handler<Checked<Given>>, messages: readonly Given[], options: DeliverOptions = {}): Promise<Outcome<Checked<Given>>> {
+  return run({ handle: handle as Handler }, messages, options) as Promise<Outcome<Checked<Given>>>;
 }
 
 /** Like `deliver`, but as `consumeBatches` would. */
-export function deliverBatches(handle: BatchHandler, messages: readonly Message[], options: DeliverOptions & BatchOptions = {}): Promise<Outcome> {
-  return run({ handle, isBatch: true }, messages, options);
+export function deliverBatches<Given extends Message = Message>(
+  handle: BatchHandler<Checked<Given>>,
+  messages: readonly Given[],
+  options: DeliverOptions & BatchOptions = {},
+): Promise<Outcome<Checked<Given>>> {
+  return run({ handle: handle as BatchHandler, isBatch: true }, messages, options) as Promise<Outcome<Checked<Given>>>;
 }
 
 async function run(handling: Handling, messages: readonly Message[], options: DeliverOptions & BatchOptions): Promise<Outcome> {

@@ -3,15 +3,16 @@
 import { Message } from "../consuming/message";
 import { notHeaders, notOptions } from "../mistakes";
 import { BYTES } from "../consuming/reading";
+import { type MessageOf, nameOf, notStream, type Stream, type StreamHandle } from "../streamHandle";
 import { type Header, type Headers, listed } from "../transport";
 
-export interface MessageOptions {
+export interface MessageOptions<Topic extends Stream = string, Key = unknown> {
   /** As the handler gets it. Default: null. */
-  key?: unknown;
+  key?: Key;
   /** Text becomes a Buffer, as in Kafka. */
   headers?: Headers;
-  /** The name of its stream. Default: "test". */
-  topic?: string;
+  /** The name of its stream, or a handle, which gives the message its types. Default: "test". */
+  topic?: Topic;
   /** `deliver` keeps the order, and makes batches, within each partition. Default: 0. */
   partition?: number;
   /** `deliver` raises it if it is not above that of the message before. Default: 0. */
@@ -22,18 +23,23 @@ export interface MessageOptions {
   attempt?: number;
 }
 
+type OptionsWith<Handle extends StreamHandle> = MessageOptions<Handle, NoInfer<MessageOf<Handle>["key"]>> & { topic: Handle };
+
 const OPTIONS = ["key", "headers", "topic", "partition", "offset", "timestamp", "attempt"];
 
 /** A message for a handler; null is a tombstone. No schema checks it: `FakeProducer.messages` has checked ones. */
-export function message<Value>(value: Value, options: MessageOptions = {}): Message<Value> {
-  const mistake = notOptions("the second argument", options, OPTIONS) ?? notHeaders(options.headers);
+export function message<Value>(value: Value, options?: MessageOptions): Message<Value>;
+export function message<Handle extends StreamHandle>(value: null, options: OptionsWith<Handle>): MessageOf<Handle, true>;
+export function message<Handle extends StreamHandle>(value: NoInfer<MessageOf<Handle>["value"]>, options: OptionsWith<Handle>): MessageOf<Handle>;
+export function message<Value>(value: Value, options: MessageOptions<Stream> = {}): Message<Value> {
+  const mistake = notOptions("the second argument", options, OPTIONS) ?? notHeaders(options.headers) ?? notStream(options.topic ?? "");
   if (mistake) throw new TypeError(`${mistake}. Call message(value, { ${OPTIONS.join(", ")} })`);
   const { key = null, headers = {}, topic = "test", partition = 0, offset = 0, timestamp = Date.now(), attempt = 1 } = options;
   const valueAs = (_: Buffer, { typeName }: { typeName: string }): Value => {
     if ((value as { $typeName?: string }).$typeName === typeName) return value;
     throw new TypeError(`valueAs needs a ${typeName}: pass one to message(), or use FakeProducer.messages()`);
   };
-  const position = { topic, partition, offset: Number(offset), timestamp };
+  const position = { topic: nameOf(topic), partition, offset: Number(offset), timestamp };
   const rawKey = typeof key === "string" || key instanceof Uint8Array ? Buffer.from(key) : null;
   const record = { ...position, key: rawKey, value: value === null ? null : Buffer.alloc(0), headers: stored(listed(headers)) };
   return new Message(value, record, { ...BYTES, key: () => key, valueAs }, attempt);

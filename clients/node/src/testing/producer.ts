@@ -6,9 +6,10 @@ import { Codec } from "../codec";
 import { SettingsError } from "../errors";
 import { Message } from "../consuming/message";
 import { notOptions, notText } from "../mistakes";
-import { Parts, Producer } from "../sending/producer";
+import { Parts, Producer, type SendOptions } from "../sending/producer";
 import { BYTES } from "../consuming/reading";
 import { hiddenTopics, INVALID_RECORD, INVALID_TIMESTAMP, MESSAGE_TOO_LARGE, refusedMessage, UNKNOWN_PARTITION } from "../refusals";
+import { type InputOf, type KeyOf, type MessageOf, nameOf, type Stream } from "../streamHandle";
 import { Catalogue } from "./catalogue";
 import { readDocument } from "./document";
 import { type Limits, limitsOf } from "./limits";
@@ -61,14 +62,13 @@ export class FakeProducer extends Producer {
     this.#codec = new Codec(topics.catalogue, undefined, logicalTypes);
   }
 
-  override send(...call: Parameters<Producer["send"]>): Promise<string> {
-    const [topic, value, more] = call;
-    return this.#keep(topic, more?.partition, value, more?.key, () => super.send(...call));
+  override send<Given extends Stream>(stream: Given, value: NoInfer<InputOf<Given>> | null, more?: SendOptions<NoInfer<KeyOf<Given>>>, ...rest: never[]): Promise<string> {
+    return this.#keep(stream, more?.partition, value, more?.key, () => super.send(stream, value, more, ...rest));
   }
 
   override sendBytes(...call: Parameters<Producer["sendBytes"]>): Promise<string> {
-    const [topic, value, key, , more] = call;
-    return this.#keep(topic, more?.partition, value, key, () => super.sendBytes(...call));
+    const [stream, value, key, , more] = call;
+    return this.#keep(stream, more?.partition, value, key, () => super.sendBytes(...call));
   }
 
   override async close(): Promise<void> {
@@ -77,7 +77,8 @@ export class FakeProducer extends Producer {
   }
 
   /** What was sent to a topic as a consumer reads it, with the schema's defaults and types. */
-  async messages(topic: string): Promise<Message[]> {
+  async messages<Given extends Stream>(stream: Given): Promise<MessageOf<Given>[]> {
+    const topic = nameOf(stream);
     await Promise.allSettled(this.#sending);
     const declared = this.#topics.catalogue.topics.get(topic);
     if (!declared) throw new SettingsError(hiddenTopics(new Map([[topic, UNKNOWN_TOPIC]]), {}).join());
@@ -87,10 +88,11 @@ export class FakeProducer extends Producer {
       await decoder.fetch(topic, record.value, record.key);
       messages.push(new Message(record.value && decoder.value(topic, record.value), record, decoder, 1));
     }
-    return messages;
+    return messages as MessageOf<Given>[];
   }
 
-  async #keep(topic: string, partition: number | null | undefined, value: unknown, key: unknown, send: () => Promise<string>): Promise<string> {
+  async #keep(stream: Stream, partition: number | null | undefined, value: unknown, key: unknown, send: () => Promise<string>): Promise<string> {
+    const topic = nameOf(stream);
     const entry: Sent = { topic, key: snapshot(key), value: snapshot(value), headers: {} };
     const sending = send().then(
       async (offset) => {
