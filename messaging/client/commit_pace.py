@@ -3,6 +3,7 @@
 librdkafka commits at each interval, even if earlier commits are unanswered, and a coordinator takes them one
 by one. If each takes longer than the interval, they pile up until all requests time out, the heartbeats too,
 and the consumer loses its partitions. Only stored offsets are committed, so they are withdrawn for a while.
+The consumer ends each such rest with a commit of its own: librdkafka's timer may miss a gap between two.
 """
 
 import logging
@@ -33,7 +34,8 @@ class CommitPace:
 
     def __init__(self, kafka: Mapping[str, Any]) -> None:
         self._interval = int(kafka.get("auto.commit.interval.ms", 0)) / 1000
-        self._timed_out_at = -math.inf
+        self._rest_seconds = max(REST_SECONDS, self._interval)
+        self._slow_until = self._rest_until = -math.inf
         self._highest: dict[tuple[str, int], int] = {}
         """The highest offset that librdkafka may have committed, also in an earlier assignment."""
         self.join_state = JoinState()
@@ -51,13 +53,32 @@ class CommitPace:
         """Takes a line of librdkafka's log."""
         self.join_state.note(line)
         if _TIMED_OUT.search(line):
-            self._timed_out_at = time.monotonic()
+            now = time.monotonic()
+            self._rest_until = now + self._rest_seconds
+            self._slow_until = now + RESTS * self._rest_seconds
 
     def store(self, consumer: Any, partitions: Partitions, *, is_last: bool = False) -> None:
         """Stores the offsets after the processed messages; during a rest, only before a revocation."""
-        since, period = time.monotonic() - self._timed_out_at, REST_SECONDS + self._interval
-        is_resting = not is_last and since < RESTS * period and since % period < REST_SECONDS
-        positions = {} if is_resting else self._positions(partitions)
+        now = time.monotonic()
+        if is_last or now >= self._slow_until:
+            self._store(consumer, partitions, self._positions(partitions))
+        elif now < self._rest_until or self.join_state.is_rebalancing or not self._interval:
+            self._store(consumer, partitions, {})
+        else:
+            self._store(consumer, partitions, self._positions(partitions))
+            if stored := stored_positions(partitions):
+                commit(consumer, stored)
+                self._rest_until = now + self._rest_seconds
+
+    def commit_all(self, consumer: Any, partitions: Partitions) -> None:
+        """Commits what is finished, without waiting for the answer."""
+        self.store(consumer, partitions, is_last=True)
+        commit(consumer, stored_positions(partitions))
+
+    def _store(
+        self, consumer: Any, partitions: Partitions, positions: Mapping[tuple[str, int], Position]
+    ) -> None:
+        """Withdraws the offset of each partition without a position."""
         for topic_partition, partition in partitions.items():
             position = positions.get(topic_partition)
             if position and not partition.is_deleted:
@@ -71,11 +92,6 @@ class CommitPace:
                 # the partition was just revoked: its new consumer processes these messages again
                 if error.args[0].code() not in _REVOKED_ERRORS:
                     raise
-
-    def commit_all(self, consumer: Any, partitions: Partitions) -> None:
-        """Commits what is finished, without waiting for the answer."""
-        self.store(consumer, partitions, is_last=True)
-        commit(consumer, stored_positions(partitions))
 
     def _commit_if_lower(self, consumer: Any, place: tuple[str, int], position: Position) -> None:
         """Commits an offset that went back, as after a reset of the group. librdkafka's commits never do."""

@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from messaging.client import commit_pace
 from messaging.client.by_key.commits import NotingCommits
 from messaging.client.commit_pace import CommitPace
 from messaging.client.partition import Position
@@ -62,3 +63,31 @@ def test_an_offset_below_that_of_an_earlier_assignment_is_committed_once():
         commits.store(consumer, {("t", 0): partition_at(offset)})
 
     assert [call.kwargs["offsets"][0].offset for call in consumer.commit.call_args_list] == [5]
+
+
+@pytest.mark.parametrize(
+    ("interval_ms", "steady_at", "finished_at", "commits"),
+    [
+        pytest.param(300, 0, 0, [10, 20], id="however seldom the loop turns"),
+        pytest.param(300, 12, 0, [12, 22], id="after a rebalance"),
+        pytest.param(300, 0, 13, [13, 23], id="once a message is finished"),
+        pytest.param(25_000, 0, 0, [25], id="not before its interval"),
+        pytest.param(0, 0, 0, [], id="unless commits are off"),
+    ],
+)
+def test_each_rest_after_a_timeout_ends_with_a_commit(
+    monkeypatch, interval_ms, steady_at, finished_at, commits
+):
+    second, stored = 0, []
+    monkeypatch.setattr(commit_pace, "time", SimpleNamespace(monotonic=lambda: second))
+    consumer, pace = Mock(), CommitPace({"auto.commit.interval.ms": interval_ms})
+    partition = partition_at(0)
+    partition.position = lambda: Position(second) if second >= finished_at else None
+    pace.note("GroupCoordinator/1: Timed out 1 in-flight, 0 retry-queued, 0 out-queue")
+
+    for second in range(30):
+        pace.note(join_state("wait-join" if second < steady_at else "steady"))
+        pace.store(consumer, {("t", 0): partition})
+        stored += [second] if partition.stored else []
+
+    assert [call.kwargs["offsets"][0].offset for call in consumer.commit.call_args_list] == commits == stored

@@ -3,7 +3,8 @@
  *
  * librdkafka commits at each interval, even if earlier commits are unanswered, and the coordinator takes them one by one.
  * If each takes longer than the interval, they pile up until all requests time out, the heartbeats too, and the consumer
- * loses its partitions. Only stored offsets are committed, so the reader withdraws them for a while.
+ * loses its partitions. Only stored offsets are committed, so the reader withdraws them for a while. It ends each such
+ * rest with a commit of its own: librdkafka's timer may miss a gap between two.
  */
 
 import { nameOf } from "./fetching";
@@ -21,32 +22,47 @@ const TIMED_OUT = /GroupCoordinator\S* Timed out \d+ in-flight/;
 /** Says when librdkafka must have no offsets to commit, and commits those that it would leave out. */
 export class CommitPace {
   readonly joinState = new JoinState();
-  #timedOutAt = -Infinity;
+  #slowUntil = -Infinity;
+  #restUntil = -Infinity;
   /** The highest offset that librdkafka may have committed, also in an earlier assignment. */
   readonly #highest = new Map<string, number>();
   #checkAt = 0;
 
-  constructor(private readonly intervalMs: number) {}
+  constructor(
+    private readonly intervalMs: number,
+    private readonly now: () => number = () => performance.now(),
+  ) {}
 
   /** Takes a line of librdkafka's log. */
   note(line: string): void {
     this.joinState.note(line);
-    if (TIMED_OUT.test(line)) this.#timedOutAt = performance.now();
+    if (!TIMED_OUT.test(line)) return;
+    this.#restUntil = this.now() + this.#restMs;
+    this.#slowUntil = this.now() + RESTS * this.#restMs;
   }
 
-  /** Commits the offsets that went back, as after a reset of the group. librdkafka's commits never do. */
-  commitLower(consumer: KafkaConsumer, stored: () => Commit[]): void {
-    if (this.joinState.isRebalancing || performance.now() < this.#checkAt) return;
-    this.#checkAt = performance.now() + CHECK_MS;
+  /** Commits all offsets after a rest, and else those that went back, as after a reset of the group. librdkafka's commits never do. */
+  commitLeftOut(consumer: KafkaConsumer, stored: () => Commit[]): void {
+    const isRested = this.#isSlow && !this.isResting;
+    if (this.joinState.isRebalancing || (!isRested && this.now() < this.#checkAt)) return;
+    this.#checkAt = this.now() + CHECK_MS;
     const commits = stored();
     const lower = commits.filter((each) => each.offset < (this.#highest.get(nameOf(each)) ?? 0));
     for (const each of commits) this.#highest.set(nameOf(each), each.offset);
-    commit(consumer, lower);
+    commit(consumer, isRested ? commits : lower);
+    if (isRested && commits.length) this.#restUntil = this.now() + this.#restMs;
   }
 
   get isResting(): boolean {
-    const [since, period] = [performance.now() - this.#timedOutAt, REST_MS + this.intervalMs];
-    return since < RESTS * period && since % period < REST_MS;
+    return this.#isSlow && (this.now() < this.#restUntil || this.joinState.isRebalancing || !this.intervalMs);
+  }
+
+  get #isSlow(): boolean {
+    return this.now() < this.#slowUntil;
+  }
+
+  get #restMs(): number {
+    return Math.max(REST_MS, this.intervalMs);
   }
 }
 

@@ -360,7 +360,7 @@ export class LibrdkafkaReader implements Reader {
     const { isResting, joinState } = this.#commitPace;
     if (this.#assignment.notes) this.#assignment.notes.storeIfDue(this.#consumer, isResting, joinState.isRebalancing);
     else this.#assignment.store(this.#consumer, isResting);
-    this.#commitPace.commitLower(this.#consumer, () => this.#assignment.stored);
+    this.#commitPace.commitLeftOut(this.#consumer, () => this.#assignment.stored);
   }
 
   #onRebalance(isRevoked: boolean, places: TopicPartition[]): void {
