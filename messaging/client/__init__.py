@@ -4,6 +4,7 @@ from messaging.client.consumer import Consumer
 from messaging.client.errors import InvalidMessage, SettingsError, Unavailable, Undelivered, Unprocessable
 from messaging.client.handles import StreamHandle
 from messaging.client.health import Health
+from messaging.client.hooks import PartitionChange
 from messaging.client.message import Message
 from messaging.client.producer import Producer
 from messaging.client.rules import Event
@@ -15,6 +16,7 @@ __all__ = [
     "Health",
     "InvalidMessage",
     "Message",
+    "PartitionChange",
     "Producer",
     "RegistryError",
     "SettingsError",

@@ -5,6 +5,7 @@ import logging
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from confluent_kafka import OFFSET_END, KafkaException, TopicPartition
@@ -13,7 +14,8 @@ from messaging.client import fetching, start_offsets
 from messaging.client.commit_pace import CommitPace
 from messaging.client.damage import DamageGate
 from messaging.client.health import Vitals
-from messaging.client.partition import Partition
+from messaging.client.hooks import Hooks
+from messaging.client.partition import Partition, Partitions
 from messaging.client.stopping import LEAVE_SECONDS, Stop
 from messaging.kafka.progress_note import Progress
 
@@ -39,6 +41,7 @@ class Assignment:
     commits: CommitPace
     vitals: Vitals
     stop: Stop
+    hooks: Hooks
     drain_seconds: float
     is_unread: bool = field(default=False, init=False)
     """Whether the consumer has partitions whose offsets it could not get, and so must be replaced."""
@@ -47,8 +50,9 @@ class Assignment:
         """Starts each partition at the group's commit."""
         self.vitals.note_member()
         commits = start_offsets.commits_of(consumer, assigned, self.stop.requested.is_set, self._note_fault)
-        if commits is None:
-            self.is_unread = True
+        self.is_unread |= commits is None
+        places = [(place.topic, place.partition) for place in assigned]
+        if commits is None or not self.hooks.assign(places, partial(self._stay, consumer, {})):
             # librdkafka waits for an assignment. Nobody takes its records, or stores an offset.
             starts = [TopicPartition(place.topic, place.partition, OFFSET_END) for place in assigned]
         else:
@@ -68,16 +72,8 @@ class Assignment:
     def on_revoke(self, consumer: Any, places: Sequence[Any]) -> None:
         """Waits for the current messages, or another member would process them at the same time."""
         revoked = self._give_up(places)
-        deadline = time.monotonic() + self.drain_seconds
+        self._release(revoked, partial(self._stay, consumer, revoked))
         for place, partition in revoked.items():
-            while (
-                self.stop.waits_for_handlers
-                and not partition.join(_JOIN_SECONDS)
-                and time.monotonic() < deadline
-            ):
-                self.commits.store(consumer, self.partitions)
-                self.vitals.note_member()
-                self.vitals.note_turn(self.partitions | revoked)
             if not partition.join(0):
                 log.warning(
                     "%s %d was revoked before its message was processed: it will be read again", *place
@@ -86,7 +82,13 @@ class Assignment:
 
     def on_lost(self, _: Any, places: Sequence[Any]) -> None:
         """Other members already have the partitions, so nothing is committed."""
-        self._give_up(places)
+        self._lose(self._give_up(places))
+
+    def after_close(self) -> None:
+        """Gives up what closing has not revoked: after a fatal error, other members have the partitions."""
+        for partition in self.partitions.values():
+            partition.leave()
+        self._lose(self.partitions)
 
     def wind_down(self, consumer: Any) -> None:
         """Stays in the group until the current messages are finished, and a last commit can succeed."""
@@ -96,7 +98,31 @@ class Assignment:
             fetching.discard(consumer, 0)
             while self.stop.waits_for_handlers and not all(each.join(0) for each in self.partitions.values()):
                 self._take_turn(consumer)
+            self._release(self.partitions, partial(self._stay, consumer, {}))
             self._settle(consumer)
+
+    def _lose(self, lost: Partitions) -> None:
+        if self.hooks.are_given:
+            self._release(lost, lambda: self.vitals.note_turn(lost), are_lost=True)
+
+    def _release(self, left: Partitions, take_turn: Callable[[], None], *, are_lost: bool = False) -> None:
+        """Waits for the handler's current calls, and then for the application's hook."""
+        deadline = time.monotonic() + self.drain_seconds
+        for partition in left.values():
+            while (
+                self.stop.waits_for_handlers
+                and not partition.join(_JOIN_SECONDS)
+                and time.monotonic() < deadline
+            ):
+                take_turn()
+        lost = {place for place, each in left.items() if are_lost or each.is_deleted or not each.join(0)}
+        self.hooks.revoke(left, lost, take_turn)
+
+    def _stay(self, consumer: Any, revoked: dict[tuple[str, int], Partition]) -> None:
+        """Keeps commits and health up to date while the consumer waits for the application."""
+        self.commits.store(consumer, self.partitions)
+        self.vitals.note_member()
+        self.vitals.note_turn(self.partitions | revoked)
 
     def _settle(self, consumer: Any) -> None:
         """Waits for the end of a rebalance, or for a connection on which no request to join blocks others."""

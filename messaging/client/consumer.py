@@ -33,6 +33,7 @@ from messaging.client.fetching import BATCH
 from messaging.client.handlers import handler_of
 from messaging.client.handles import Readable, Streams, listed, name_of
 from messaging.client.health import STALLED_SECONDS, Health, Vitals
+from messaging.client.hooks import Hook, Hooks, check_hooks
 from messaging.client.known_brokers import BrokerWatcher
 from messaging.client.log_ends import LogEnds
 from messaging.client.login import LoginWatcher, create_admin
@@ -147,6 +148,8 @@ class Consumer:
         plain: bool = False,
         tracing: bool = False,
         watch: Callable[[Event], Any] = lambda _: None,
+        on_assign: Hook | None = None,
+        on_revoke: Hook | None = None,
         stop_timeout: float = STOP_SECONDS,
     ) -> None:
         """Checks the arguments. The consumer connects only in `run` or `run_async`.
@@ -189,6 +192,10 @@ class Consumer:
             tracing: makes each call of the handler a span in its sender's trace. Needs opentelemetry-api.
             watch: receives an `Event` for every outcome except success, for metrics and alerts. It may be
                 `async`, for `run_async`. The partition waits for it, and its errors are only logged.
+            on_assign: receives the partitions that the consumer has got, before any of their messages. Either
+                hook may be `async`, for `run_async`. Its error ends the consumer, and skips no message.
+            on_revoke: receives the partitions that the consumer gives up, after their last call of the
+                handler and before their last commit. Each says whether it is `lost`.
             stop_timeout: seconds that a stop waits for the handler's current calls. A message that takes
                 longer is read again. The consumer ends at most 2 seconds later, also if Kafka hangs.
 
@@ -214,6 +221,7 @@ class Consumer:
             watch=watch,
         )
         self._rules.check_types("Consumer(topics, group, handle, ...)")
+        check_hooks(on_assign=on_assign, on_revoke=on_revoke)
         if isinstance(stop_timeout, bool) or not isinstance(stop_timeout, int | float):
             raise TypeError(f"stop_timeout must be a number of seconds, got {stop_timeout!r}")
         streams = listed(topics)
@@ -246,6 +254,8 @@ class Consumer:
         self._partitions: dict[tuple[str, int], Partition] = {}
         self._freed = threading.Event()
         self._stop = Stop(stop_timeout)
+        self._hooks = Hooks(on_assign, on_revoke, self._stop, self._drain_seconds)
+        self._assignment: Assignment | None = None
         self._has_run = False
         self._error: BaseException | None = None
         self._producer: Producer | None = None
@@ -317,6 +327,7 @@ class Consumer:
             raise
         if running.done():
             running.result()
+            self._hooks.raise_error()
             return
         self._vitals.note_end("the consumer was stopped")
         if self._producer:  # a message whose dead letter is not acknowledged is read again
@@ -328,6 +339,7 @@ class Consumer:
         )
         if self._error:
             raise self._error
+        self._hooks.raise_error()
 
     def _is_loop_closed(self) -> bool:
         return self._loop is not None and self._loop.is_closed()
@@ -339,7 +351,7 @@ class Consumer:
     def _run(self) -> None:
         with contextlib.ExitStack() as cleanup:
             try:
-                assignment = self._start(cleanup)
+                assignment = self._assignment = self._start(cleanup)
                 self._subscribe(assignment)
                 while not self._should_stop:
                     self._dispatch()
@@ -375,6 +387,7 @@ class Consumer:
         cleanup.callback(self._vitals.note_end, "the consumer was stopped")
         handle = handler_of(rules, self._loop, lambda: self._should_stop, "run_async()")
         watch = Caller("watch", rules.watch, self._loop, lambda: self._should_stop, "run_async()")
+        self._hooks.start(self._loop, lambda: self._should_stop)
         producer = cleanup.enter_context(Producer(self._dead_letter_settings, self._registry))
         self._producer = producer
         self._consumer = self._create_consumer()
@@ -403,6 +416,7 @@ class Consumer:
             commits=self._commits,
             vitals=self._vitals,
             stop=self._stop,
+            hooks=self._hooks,
             drain_seconds=self._drain_seconds,
         )
 
@@ -464,9 +478,8 @@ class Consumer:
         finally:
             # revokes the partitions, which ends their threads and commits offsets
             self._consumer.close()
-            # after a fatal error, other members have the partitions
-            for partition in self._partitions.values():
-                partition.leave()
+            if self._assignment:
+                self._assignment.after_close()
 
     def _finish_rebalance(self) -> None:
         """Runs the callback of a waiting rebalance. The messages before it are left to the next consumer.

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypedDict
 
+from messaging.client.hooks import Hook
 from messaging.client.rules import Event
 
 
@@ -27,4 +28,6 @@ class ConsumerOptions(HandlingOptions, total=False):
 
     kafka: Mapping[str, Any] | None
     registry: Mapping[str, str] | None
+    on_assign: Hook | None
+    on_revoke: Hook | None
     stop_timeout: float
