@@ -5,19 +5,21 @@ second from the message.
 """
 
 import time
-from collections.abc import Callable, Mapping
-from enum import Enum
+from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
+from messaging.client import encoding
 from messaging.client.errors import InvalidMessage, SettingsError, Unreadable
+from messaging.client.handle_schemas import HandleSchema
 from messaging.client.letters import stream_of
+from messaging.client.other_versions import NoVersionFits, OtherVersions
 from messaging.client.refusals import schema_missing
 from messaging.errors import ResolutionError
-from messaging.languages import objects
 from messaging.languages.interface import AVRO, CompileError, ContentError, MissingLibraryError
 from messaging.registry import wire
 from messaging.registry.client import RegistryClient, RegistryError, UnreachableError
+from messaging.registry.versions import VisibleVersions
 
 REPLICATION_SECONDS = 2.0
 """How long to wait for a missing schema, in seconds: registries with several nodes replicate late."""
@@ -56,15 +58,22 @@ class Codec:
         clock: Callable[[], float] = time.monotonic,
         *,
         is_deployed: bool = True,
+        may_wait: Callable[[], bool] = lambda: True,
     ) -> None:
-        """`is_deployed` is False for a registry that answers from the schemas' files."""
+        """`is_deployed` is False for a registry that answers from the schemas' files.
+
+        Unless `may_wait` is true, `write` raises WouldBlock instead of asking for other versions.
+        """
+        self._may_wait = may_wait
         self._is_deployed = is_deployed
         self._registry = registry
         self._clock = clock
         self._schemas: dict[int, wire.Coder] = {}
         self._newest: dict[str, wire.Coder] = {}
-        self._versions: dict[str, int] = {}
-        """The version of each schema in `_newest`."""
+        self._others: dict[str, OtherVersions] = {}
+        """The other versions of each schema in `_newest`."""
+        self._undeployed: dict[HandleSchema, float] = {}
+        """Schemas of handles that the registry lacks, each with the time of the next request."""
         self._current: dict[tuple[str, bytes], wire.Coder] = {}
         """A fast path for most messages: the newest schemas, by topic and wire format header."""
         self._missing: dict[str, float] = {}
@@ -99,12 +108,29 @@ class Codec:
         if schema and subject.endswith("-key") and not schema.is_canonical:
             raise wire.WireError(f"schema {schema.id} is {schema.kind}: keys are text or Avro")
         if latest and schema:
-            self._versions[subject] = latest.version
+            visible = VisibleVersions(self._registry, subject)
+            self._others[subject] = OtherVersions(
+                visible, latest.version, schema, self._clock, self._may_wait
+            )
             self._newest[subject] = schema
         else:
             # many streams have no schema for keys; without one for values, nothing can be written
             self._missing[subject] = self._clock() + (RENEWAL if subject.endswith("-key") else 0.0)
         return schema
+
+    def writer_of(self, schema: HandleSchema) -> wire.Coder | None:
+        """The registered version with a handle's schema, or None. A rejected login is a SettingsError."""
+        if self._clock() < self._undeployed.get(schema, 0.0):
+            return None
+        try:
+            writer = schema.writer(self._registry)
+        except RegistryError as error:
+            if needs_operator(error):
+                raise SettingsError(str(error)) from None
+            raise
+        if writer is None:
+            self._undeployed[schema] = self._clock() + REPLICATION_SECONDS
+        return writer
 
     def knows(self, topic: str) -> bool:
         """Whether the schemas of a stream are known without a request."""
@@ -117,7 +143,7 @@ class Codec:
         """Value and key of a message as bytes; a missing key is taken from the value's fields.
 
         Raises:
-            InvalidMessage: one of them does not fit its schema.
+            InvalidMessage: the key does not fit its schema, or the value fits no version that is safe.
             SettingsError: there is no usable schema for the value, or the registry rejects the login.
         """
         try:
@@ -131,20 +157,23 @@ class Codec:
             missing = schema_missing(f"{topic}-value")
             raise SettingsError(f"{missing}. To write to a plain topic, use send_bytes")
         try:
-            data = _encode(schema, value) if schema else None
+            data = encoding.encode(schema, value) if schema else None
         except InvalidMessage as error:
-            raise InvalidMessage(f"{error}{self._version_in_use(f'{topic}-value')}") from None
+            schema, data = self._write_with_another(f"{topic}-value", value, str(error))
         fields = schema.members(value) if schema and key_schema and key is None else value
-        return data, _key(key_schema, key, fields)
+        return data, encoding.key_bytes(key_schema, key, fields)
 
-    def _version_in_use(self, subject: str) -> str:
-        if not self._is_deployed:
-            return ""
-        advice = "if the schema has changed since, deploy it and restart this producer"
-        return f" (version {self._versions[subject]} of {subject}; {advice})"
+    def _write_with_another(self, subject: str, value: Any, refusal: str) -> tuple[wire.Coder, bytes]:
+        try:
+            return self._others[subject].write(value)
+        except NoVersionFits as remark:
+            if self._is_deployed:
+                advice = "if the schema has changed since, deploy it and restart this producer"
+                refusal += f" (version {self._others[subject].version} of {subject}; {advice})"
+            raise InvalidMessage(". ".join((refusal, *remark.args))) from None
 
     def value(self, topic: str, data: bytes) -> Any:
-        """The value of a message, converted to the newest schema of its stream.
+        """The value of a message by its stream's newest schema, with all fields that its writer had.
 
         Raises:
             Unreadable: the bytes do not match their schema.
@@ -154,16 +183,16 @@ class Codec:
             try:
                 return coder.read(data, coder)
             except (wire.WireError, ResolutionError):
-                pass  # `_read` says what is wrong
+                pass  # `read` says what is wrong
         reader = self.newest(f"{stream_of(topic)}-value")
-        value = self._read(data, reader)
+        value = self.read(data, reader)
         if reader and reader.id == wire.id_of(data):
             self._current[topic, data[: wire.HEADER]] = reader
         return value
 
     def value_by_id(self, data: bytes) -> Any:
         """The value of a message as it was written, for a topic without a subject."""
-        return self._read(data, None)
+        return self.read(data, None)
 
     def key_by_id(self, data: bytes | None) -> Any:
         """The same for its key: text or bytes, unless it fits the schema that it names."""
@@ -185,7 +214,11 @@ class Codec:
 
     def value_as(self, data: bytes, generated: Any) -> Any:
         """Decodes a value as an instance of a generated class. `value` must have read these bytes first."""
-        return self._schemas[wire.id_of(data) or 0].read_as(data, generated)
+        return self.writer_in(data).read_as(data, generated)
+
+    def writer_in(self, data: bytes) -> wire.Coder:
+        """The schema of bytes that `read` has decoded."""
+        return self._schemas[wire.id_of(data) or 0]
 
     def key(self, data: bytes | None, topic: str | None = None) -> Any:
         """Decodes a key by its schema if the stream has a key schema; otherwise returns text or bytes.
@@ -201,7 +234,7 @@ class Codec:
                 schema = wire.WireCodec(self._registry).schema(schema_id)
                 return schema.read(data) if schema.is_canonical else data
             if schema_id and topic and self.has_key_schema(topic):
-                return self._read(data, None)
+                return self.read(data, None)
         except (InvalidMessage, Unreadable, wire.WireError):
             pass
         return data
@@ -214,7 +247,8 @@ class Codec:
             self._non_avro_keys.add(topic)
             return False
 
-    def _read(self, data: bytes, reader: wire.Coder | None) -> Any:
+    def read(self, data: bytes, reader: wire.Coder | None, *, is_exact: bool = False) -> Any:
+        """Decodes bytes as `value` does, for any reader. With `is_exact`, only the reader's fields stay."""
         schema_id = wire.id_of(data)
         if schema_id is None:
             raise Unreadable(f"{len(data)} bytes that name no schema: {data[:20]!r}. {wire.WITHOUT_ID}")
@@ -223,7 +257,9 @@ class Codec:
             if reader and reader.kind != writer.kind:
                 writer.read(data)
                 raise ResolutionError  # noqa: TRY301 - as for any other type
-            return (reader if reader and reader.id == schema_id else writer).read(data, reader)
+            if reader is None or reader.id == schema_id:
+                return (reader or writer).read(data, reader)
+            return (writer.read_exactly if is_exact else writer.read_whole)(data, reader)
         except ResolutionError:
             raise InvalidMessage(
                 f"it was written with schema {schema_id}, which the stream's schema cannot read"
@@ -260,51 +296,3 @@ def plain_key(data: bytes | None) -> str | bytes | None:
         return data if data is None or data.startswith(b"\0") else data.decode()
     except UnicodeDecodeError:
         return data
-
-
-def _key(schema: wire.Coder | None, key: Any, value: Any) -> bytes | None:
-    if schema is None:
-        data = key.encode() if isinstance(key, str) else key
-        if data is None or isinstance(data, bytes):
-            return data
-        if isinstance(key, Enum):
-            return _key(None, key.value if isinstance(key.value, str | bytes) else key.name, value)
-        raise InvalidMessage(f"the key is {key!r}, and takes text or bytes: it has no schema")
-    if schema.fields is None:
-        return _encode(schema, key, "the key is missing: " if key is None else "the key: ")
-    if key is None:
-        fields = _fields(value) or {}
-        key = {name: fields[name] for name in schema.fields if name in fields}
-        if schema.fields and not key:  # defaults alone would give all such messages the same key
-            raise InvalidMessage(
-                f"the key is missing: give key=…, or a value with {', '.join(schema.fields)}"
-            )
-    elif len(schema.fields) == 1 and _fields(key) is None:
-        key = {schema.fields[0]: key}
-    return _encode(schema, key, "the key: ")
-
-
-def _fields(value: Any) -> Mapping[str, Any] | None:
-    """The fields of a mapping, a dataclass or a model; None for other values."""
-    if isinstance(value, str | int):
-        return None
-    try:
-        fields = value if isinstance(value, Mapping) else objects.fields_of(objects.unpacked(value))
-    except RecursionError:
-        return None
-    return fields if isinstance(fields, Mapping) else None
-
-
-def _encode(schema: wire.Coder, value: Any, prefix: str = "") -> bytes:
-    try:
-        return schema.write(value)
-    except wire.WireError as error:
-        refusal = error.with_traceback(None)
-    try:  # only now, so that plain dicts pay nothing for objects
-        if objects.has_objects(parts := objects.unpacked(value)):
-            return schema.write(schema.plain(parts))
-    except wire.WireError as error:
-        refusal = error.with_traceback(None)
-    except RecursionError:
-        pass
-    raise InvalidMessage(f"{prefix}{refusal}")

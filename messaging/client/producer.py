@@ -19,8 +19,10 @@ from messaging.client import placement, results, settings
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery, Unseen, undelivered
 from messaging.client.errors import SettingsError, Unavailable
+from messaging.client.handle_codec import HandleCodec
 from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
+from messaging.client.other_versions import WouldBlock
 from messaging.client.pacing.pacer import Pacer
 from messaging.client.placement import Placement, Timestamp
 from messaging.client.sending.poller import Poller, ReportingThread
@@ -38,6 +40,7 @@ BEHIND_SECONDS = 10.0
 _ROOM_SECONDS = 0.01
 type _Encoded = tuple[bytes | None, bytes | None, Headers]
 """Value, key and headers."""
+type _Codec = Codec | HandleCodec
 type _Headers = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None] | None
 _BYTES = (bytes, bytearray, memoryview, str, type(None))
 _SEND = "send(topic, value, key=..., headers=..., partition=..., timestamp=...)"
@@ -76,6 +79,7 @@ class Producer:
         results.check_inject(inject)
         self._traced = _traced_sender(tracing)
         self._connect(kafka, registry)
+        self._by_handle: dict[Readable, HandleCodec] = {}
         self._inject = inject
         self._process = os.getpid()
         self._unseen = Unseen()
@@ -125,7 +129,10 @@ class Producer:
         timestamp: Timestamp | None = None,
         **unknown: Never,
     ) -> Delivery:
-        """Encodes a message with its stream's newest schema, and sends it. A value of None is a tombstone.
+        """Encodes a message, and sends it. A value of None is a tombstone.
+
+        A handle writes with its own version of the schemas. A name writes with the newest version, or else
+        with the highest other one that the value fits, if consumers of the newest can read that.
 
         If you give no key and the stream's key schema is a record, the key's fields are taken from the
         value's fields of the same names.
@@ -140,29 +147,42 @@ class Producer:
         Raises:
             InvalidMessage: value or key do not fit the schema; the message names the field. Or no topic
                 takes this partition or timestamp, such as a time in seconds.
-            SettingsError: the stream has no schema, or this producer is closed or was made before a fork.
+            SettingsError: the registry lacks the stream's schema or the handle's version, or this producer
+                is closed or was made before a fork.
             RegistryError: the schema cannot be fetched.
             TypeError: an argument is unknown, misplaced or of a wrong type.
         """
-        topic = name_of(topic)
+        codec: _Codec = self._codec
+        if isinstance(topic, Readable):
+            codec, topic = self._codec_of(topic), topic.name
         if misplaced or unknown or not isinstance(topic, str):
             raise _argument_error(_SEND, topic, misplaced, unknown)
         self._check()
         place = placement.checked(topic, partition, timestamp)
         if self._traced:
-            return self._traced(topic, _pairs(headers), partial(self._send, topic, place, value, key))
-        return self._send(topic, place, value, key, _pairs(headers))
+            return self._traced(topic, _pairs(headers), partial(self._send, codec, topic, place, value, key))
+        return self._send(codec, topic, place, value, key, _pairs(headers))
 
-    def _send(self, topic: str, place: Placement, value: Any, key: Any, headers: Headers) -> Delivery:
+    def _codec_of(self, handle: Readable) -> HandleCodec:
+        return self._by_handle.get(handle) or self._by_handle.setdefault(
+            handle, HandleCodec(self._codec, handle)
+        )
+
+    def _send(
+        self, codec: _Codec, topic: str, place: Placement, value: Any, key: Any, headers: Headers
+    ) -> Delivery:
         carrier: dict[str, str] = {}
         results.refuse_pending_inject(self._inject(carrier))
         all_headers = [(name, content) for name, content in headers if name not in carrier]
         all_headers += ((name, text.encode()) for name, text in carrier.items())
-        if self._codec.knows(topic) or not in_event_loop():
-            return self._write(topic, place, self._encode(topic, value, key, all_headers))
+        if codec.knows(topic) or not in_event_loop():
+            try:
+                return self._write(topic, place, self._encode(codec, topic, value, key, all_headers))
+            except WouldBlock:
+                pass
         # the caller may change the value before it is encoded
         return self._postpone(
-            topic, place, partial(self._encode, topic, *deepcopy((value, key)), all_headers)
+            topic, place, partial(self._encode, codec, topic, *deepcopy((value, key)), all_headers)
         )
 
     def send_bytes(
@@ -265,7 +285,7 @@ class Producer:
         """Creates the clients for Kafka and the registry; FakeProducer overrides it."""
         kafka, registry = settings.complete(kafka, registry)
         settings.check(kafka, registry)
-        self._codec = Codec(settings.registry(registry))
+        self._codec = Codec(settings.registry(registry), may_wait=lambda: not in_event_loop())
         self._delivery_seconds = settings.delivery_seconds(kafka)
         self._poller = (Pacer if settings.may_pace(kafka) else Poller)(settings.producer(kafka))
 
@@ -333,11 +353,11 @@ class Producer:
                 delivery.refuse(error)
             self._postponed.discard(delivery)
 
-    def _encode(self, topic: str, value: Any, key: Any, headers: Headers) -> _Encoded:
+    def _encode(self, codec: _Codec, topic: str, value: Any, key: Any, headers: Headers) -> _Encoded:
         deadline = time.monotonic() + self._delivery_seconds
         while True:
             try:
-                return *self._codec.write(topic, value, key), headers
+                return *codec.write(topic, value, key), headers
             except UnreachableError as error:
                 if time.monotonic() + PAUSE_SECONDS > deadline:
                     raise

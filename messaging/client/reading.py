@@ -1,11 +1,13 @@
 """Turns records into messages: decoded in a stream, as bytes in a plain topic."""
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from typing import Any
 
 from messaging.client.codec import Codec, plain_key
 from messaging.client.errors import Abandoned, SettingsError, Unreadable
+from messaging.client.handle_codec import HandleCodec
 from messaging.client.handles import Readable
+from messaging.client.letters import stream_of
 from messaging.client.message import Message, RecordDecoder
 from messaging.registry import wire
 
@@ -60,13 +62,18 @@ class _PresumedBytes(Bytes):
 class Reading:
     """Chooses the decoder of each topic once, when the registry has answered. Thread-safe."""
 
-    def __init__(self, codec: Codec, *, plain: bool, streams: Iterable[str | Readable] = ()) -> None:
-        """The handles among `streams` decide how their topics are read."""
-        self._handles = {stream.name: stream for stream in streams if isinstance(stream, Readable)}
+    def __init__(self, codec: Codec, *, plain: bool, streams: Sequence[str | Readable] = ()) -> None:
+        """The handles among `streams` decide how their topics are read. One may raise a SettingsError."""
+        handles = [] if plain else [stream for stream in streams if isinstance(stream, Readable)]
+        named = {stream_of(stream) for stream in streams if isinstance(stream, str)}
+        self._without_subjects = {stream_of(handle.name) for handle in handles} - named
+        """The streams that are read only by handles, which bring their own schemas."""
         self._codec = codec
         self._by_id = _ById(codec)
         self._plain = plain
-        self._decoders: dict[str, RecordDecoder] = {}
+        self._decoders: dict[str, RecordDecoder] = {
+            handle.name: HandleCodec(codec, handle) for handle in handles
+        }
         self.without_queues: set[str] = set()
         """Topics that have no dead letter queue: only these may be plain."""
 
@@ -81,11 +88,12 @@ class Reading:
 
     def lacks_schema(self, stream: str) -> bool:
         """Whether the topic is a stream without a value schema. May raise a RegistryError."""
+        if stream in self._without_subjects:
+            return False
         return self._choose(stream) is self._codec and self._codec.newest(f"{stream}-value") is None
 
     def _choose(self, topic: str) -> RecordDecoder:
-        handle = self._handles.get(topic)
-        if self._plain or (handle and handle.is_plain):
+        if self._plain:
             return Bytes()
         is_stream = (
             topic not in self.without_queues

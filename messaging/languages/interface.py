@@ -31,6 +31,13 @@ class ContentError(WireError):
     """A message can be decoded, but breaks a rule of its schema."""
 
 
+class OutdatedError(WireError):
+    """A value fits an earlier version, whose message consumers of the newest would reject or misread."""
+
+    def __init__(self, reason: object) -> None:
+        super().__init__(f"consumers of the newest version could not read it: {reason}")
+
+
 class TooLargeError(WireError):
     """A device's payload would take too much memory or time, or its records too many bytes."""
 
@@ -115,6 +122,21 @@ class Coder(ABC):
 
         With a `reader`, the value is converted to the reader's schema. Raises a WireError if the data does
         not match this schema, a ResolutionError if the reader cannot read it.
+        """
+
+    def read_whole(self, data: bytes, reader: Self) -> Any:
+        """Like `read`, but the value also keeps each field of this schema that the reader lacks."""
+        return self.read(data, reader)
+
+    def read_exactly(self, data: bytes, reader: Self) -> Any:
+        """Like `read`, but the value has no field that the reader would refuse to write."""
+        return self.read(data, reader)
+
+    @abstractmethod
+    def refuse_unreadable(self, data: bytes, newest: Self) -> None:
+        """Raises a WireError unless a message that was just encoded is fit for the newest version's stream.
+
+        Consumers of that version must read it rightly, and it must have no field that no version declares.
         """
 
     @abstractmethod

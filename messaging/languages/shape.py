@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from functools import cached_property
+from functools import cached_property, reduce
 from graphlib import CycleError, TopologicalSorter
+from operator import getitem
 from typing import Any
 
 from messaging.languages import time_limit
@@ -66,6 +67,11 @@ class Shape:
             shapes += [part for part in shape.parts if part not in shapes]
         return tuple(shapes)
 
+    @property
+    def is_anything(self) -> bool:
+        """Whether it says nothing about a value's kind, as JSON Schema's `true` does."""
+        return not self.parts and len(self.kinds - {Kind.NOTATION}) in (0, len(Kind) - 1)
+
     @cached_property
     def text_fields(self) -> frozenset[str]:
         """The fields that take only plain text."""
@@ -119,24 +125,80 @@ class Shape:
                 yield shape
 
 
-def remove_unknown(value: Any, shapes: Sequence[Shape]) -> int:
-    """Removes the members that a schema refuses as unknown, at any depth; returns their number.
+type Path = tuple[Any, ...]
+"""The names and indexes that lead to a part of a value."""
 
-    A member stays if any branch of a union knows it.
+
+def unknown_paths(value: Any, shapes: Sequence[Shape], path: Path = ()) -> Iterator[Path]:
+    """Yields the members that the shapes refuse as unknown, at any depth.
+
+    A member is known if any shape, or any branch of a union, knows it.
     """
     if not shapes or not isinstance(value, dict | list):
-        return 0
+        return
     time_limit.check()
-    parts = {part for shape in shapes for part in shape.with_parts}
+    parts = _parts(shapes)
     if isinstance(value, list):
         items = [part.items for part in parts if part.items]
-        return sum(remove_unknown(item, items) for item in value)
+        for index, item in enumerate(value):
+            if isinstance(item, dict | list):
+                yield from unknown_paths(item, items, (*path, index))
+        return
     is_closed = any(part.is_closed for part in parts)
-    removed = 0
-    for name in list(value):
-        if members := [member for part in parts for member in part.of_member(name)]:
-            removed += remove_unknown(value[name], members)
+    for name, member in list(value.items()):
+        if members := [shape for part in parts for shape in part.of_member(name)]:
+            if isinstance(member, dict | list):
+                yield from unknown_paths(member, members, (*path, name))
         elif is_closed:
-            del value[name]
-            removed += 1
+            yield (*path, name)
+
+
+def remove_unknown(value: Any, shapes: Sequence[Shape]) -> int:
+    """Removes the members that `unknown_paths` yields; returns their number."""
+    removed = 0
+    for *parents, name in unknown_paths(value, shapes):
+        del reduce(getitem, parents, value)[name]
+        removed += 1
     return removed
+
+
+def is_declared(path: Path, shape: Shape) -> bool:
+    """Whether a shape describes a part of a JSON value, and does not merely allow anything there."""
+    shapes = [shape]
+    for step in path:
+        if isinstance(step, int):
+            shapes = [part.items for part in _parts(shapes) if part.items]
+        else:
+            shapes = [
+                member
+                for part in _parts(shapes)
+                for member in part.of_member(step)
+                if member is not part.others or not member.is_anything
+            ]
+    return bool(shapes)
+
+
+def declares_more(shape: Shape, other: Shape) -> bool:
+    """Whether a shape has a field that the other lacks, at any depth."""
+    waiting = [(shape, frozenset({other}))]
+    seen = set(waiting)
+    for mine, theirs in waiting:
+        known = _parts(theirs)
+        for part in mine.with_parts:
+            inner = [
+                (member, frozenset(found for each in known for found in each.of_member(name)))
+                for name, member in part.fields.items()
+            ]
+            if not all(counterparts for _, counterparts in inner):
+                return True
+            if part.items:
+                inner.append((part.items, frozenset(each.items for each in known if each.items)))
+            if part.others:
+                inner.append((part.others, frozenset(each.others for each in known if each.others)))
+            waiting += set(inner) - seen
+            seen.update(inner)
+    return False
+
+
+def _parts(shapes: Iterable[Shape]) -> set[Shape]:
+    return {part for shape in shapes for part in shape.with_parts}

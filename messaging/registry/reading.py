@@ -14,10 +14,13 @@ class GoneReferenceError(SchemaError):
     """A schema refers to a version that the registry has erased, so that no client can read its messages."""
 
 
-def registered(registry: RegistryClient, schema: RegisteredSchema, subject: str = "") -> Schema:
+def registered(
+    registry: RegistryClient, schema: RegisteredSchema, subject: str = "", *, message: str = ""
+) -> Schema:
     """A registered schema including the types that it references; raises a SchemaError.
 
-    With `subject`, the result also selects the Protobuf message that the subject's topic uses.
+    With `subject`, the result also selects the Protobuf message that the subject's topic uses, unless
+    `message` names one.
     """
     language = languages.of_kind(schema.kind)
 
@@ -29,7 +32,8 @@ def registered(registry: RegistryClient, schema: RegisteredSchema, subject: str 
         return entry and without_source(entry)
 
     parsed, types = with_types(without_source(schema), shared_type)
-    resolved: Schema = language.resolve_references(parsed, types, message_of(registry, subject, parsed))
+    message = message or message_of(registry, subject, parsed)
+    resolved: Schema = language.resolve_references(parsed, types, message)
     return resolved
 
 

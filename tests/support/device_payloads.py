@@ -48,6 +48,7 @@ class Routed(NamedTuple):
     route: Route
     of_value: Coder
     of_key: Coder | None = None
+    earlier: tuple[Coder, ...] = ()
 
     @classmethod
     def of(cls, stream):
@@ -59,7 +60,7 @@ class Routed(NamedTuple):
 
     def convert(self, payload, topic="d/a"):
         data = payload.encode() if isinstance(payload, str) else payload
-        return self.route.convert(topic, data, ARRIVED, self.of_value, self.of_key)
+        return self.route.convert(topic, data, ARRIVED, self.of_value, self.of_key, self.earlier)
 
     def values(self, payload, topic="d/a"):
         return [self.of_value.read(outgoing.value) for outgoing in self.convert(payload, topic).records]

@@ -1,4 +1,4 @@
-"""The schemas and topics of a catalogue, in memory."""
+"""The topics of a catalogue or of stream handles, in memory."""
 
 import time
 from collections import Counter
@@ -9,47 +9,15 @@ from confluent_kafka import KafkaError
 
 from messaging.client import refusals
 from messaging.client.delivery import Delivery
+from messaging.client.handles import Readable
 from messaging.client.letters import Headers
 from messaging.client.testing.messages import FakeRecord, as_bytes, header_pairs
-from messaging.registry.client import RegisteredSchema, RegistryClient, SchemaReference
 from messaging.streams import age_limit, model
 
 RECORD_BYTES = 70
 """The approximate overhead of a record, which Kafka counts against the topic's size limit."""
 AHEAD_MS = 3_600_000
 """Kafka's default for `message.timestamp.after.max.ms`."""
-
-
-class FakeRegistry(RegistryClient):
-    """Answers a codec's requests. Each subject has one version: its file."""
-
-    def __init__(self, catalogue: model.Catalogue) -> None:
-        subjects = (*catalogue.registered, *(subject for subject, _ in catalogue.pinned))
-        self._by_subject = {
-            subject.name: RegisteredSchema(
-                id=number,
-                version=1,
-                text=subject.schema.text,
-                kind=subject.schema.kind,
-                references=tuple(
-                    SchemaReference(name=name, subject=name, version=1) for name in subject.references
-                ),
-            )
-            for number, subject in enumerate(subjects, 1)
-        }
-
-    def latest(self, subject: str) -> RegisteredSchema | None:
-        """The subject's only version."""
-        return self._by_subject.get(subject)
-
-    def version(self, subject: str, number: int, *, hidden: bool = False) -> RegisteredSchema | None:
-        """The subject's only version."""
-        del number, hidden
-        return self.latest(subject)
-
-    def by_id(self, number: int) -> RegisteredSchema | None:
-        """The schema with an id."""
-        return next((schema for schema in self._by_subject.values() if schema.id == number), None)
 
 
 class FakeTopics:
@@ -75,6 +43,24 @@ class FakeTopics:
                 self._most_behind_ms[topic.name] = max(self._most_behind_ms.get(topic.name, 0), behind_ms)
         self._next_offsets: Counter[tuple[str, int]] = Counter()
         self.records: dict[str, list[FakeRecord]] = {name: [] for name in self._configs}
+
+    def add(self, handle: Readable) -> None:
+        """Creates a handle's topic and queues, unless they exist."""
+        settings = handle.definition["settings"]
+        largest = int(settings.get("max.message.bytes", model.LARGEST_BYTES))
+        of_queue = {
+            "max.message.bytes": str(largest + model.HEADERS_BYTES),
+            "message.timestamp.type": "LogAppendTime",
+        }
+        for name, config in {
+            handle.name: settings,
+            **dict.fromkeys(handle.definition["queues"], of_queue),
+        }.items():
+            if name not in self._configs:
+                self._configs[name] = config
+                self._partitions[name] = handle.definition.get("partitions", 1)
+                self._most_behind_ms[name] = float(config.get(age_limit.SETTING, "inf"))
+                self.records[name] = []
 
     def offer(self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers) -> bool:
         """Completes the delivery at once."""

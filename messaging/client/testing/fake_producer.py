@@ -1,4 +1,4 @@
-"""The real producer, with a catalogue in the place of brokers and registry."""
+"""The real producer, with handles or a catalogue in the place of brokers and registry."""
 
 import atexit
 import threading
@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any, NamedTuple, Never, cast, overload
 
 from messaging.client import refusals
-from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery
 from messaging.client.errors import SettingsError
 from messaging.client.handles import Given, Readable, StreamHandle, name_of
@@ -18,7 +17,9 @@ from messaging.client.message import Message
 from messaging.client.placement import Placement, Timestamp
 from messaging.client.producer import Producer, _Encoded, _Headers
 from messaging.client.reading import Reading
-from messaging.client.testing.fake_platform import FakeRegistry, FakeTopics
+from messaging.client.testing.fake_platform import FakeTopics
+from messaging.client.testing.fake_registry import FakeCodec, FakeRegistry
+from messaging.streams import model
 from messaging.streams.catalogue import loading
 
 
@@ -39,25 +40,30 @@ class FakeProducer(Producer):
 
     def __init__(
         self,
-        schemas: str | PathLike[str],
+        schemas: str | PathLike[str] | None = None,
         *,
         inject: Callable[[dict[str, str]], Any] = lambda _: None,
         tracing: bool = False,
     ) -> None:
-        """Reads a catalogue.
+        """Reads a catalogue, if there is one.
 
         Args:
-            schemas: the folder with `streams.yaml` and its schemas.
+            schemas: the folder with `streams.yaml` and its schemas. Only streams by name need it.
             inject: writes tracing headers, as for `Producer`.
             tracing: makes each message a span, as for `Producer`.
 
         Raises:
             SettingsError: the catalogue is invalid; the message lists every fault.
         """
-        try:
-            self._catalogue = loading.load(Path(schemas).absolute())
-        except loading.CatalogueError as error:
-            raise SettingsError(str(error)) from None
+        self._catalogue = model.Catalogue(streams=())
+        self._registry = FakeRegistry()
+        if schemas is not None:
+            try:
+                self._catalogue = loading.load(Path(schemas).absolute())
+            except loading.CatalogueError as error:
+                raise SettingsError(str(error)) from None
+            self._registry = FakeRegistry(self._catalogue, Path(schemas))
+        self._has_catalogue = schemas is not None
         self.sent: list[Sent] = []
         """The accepted messages, in order."""
         self._topics = FakeTopics(self._catalogue)
@@ -102,6 +108,7 @@ class FakeProducer(Producer):
     ) -> Delivery:
         """Like `Producer.send`; the delivery is complete at once."""
         with self._lock:
+            self._prepare(topic)
             count = len(self.sent)
             delivery = super().send(
                 topic,
@@ -115,23 +122,43 @@ class FakeProducer(Producer):
             )
             if len(self.sent) > count:
                 encoded = self.sent[-1]
-                key = self._codec.key(encoded.key, encoded.topic) if key is None else deepcopy(key)
+                codec = self._codec_of(topic) if isinstance(topic, Readable) else self._codec
+                key = codec.key(encoded.key, encoded.topic) if key is None else deepcopy(key)
                 self.sent[-1] = encoded._replace(key=key, value=deepcopy(value))
         return delivery
+
+    def send_bytes(self, topic: str | Readable, *arguments: Any, **options: Any) -> Delivery:
+        """Like `Producer.send_bytes`; the delivery is complete at once."""
+        with self._lock:
+            if isinstance(topic, Readable):
+                self._topics.add(topic)
+            return super().send_bytes(topic, *arguments, **options)
 
     def messages[Value = Any, Key = Any](
         self, topic: str | Readable[Value, Key]
     ) -> list[Message[Value, Key]]:
         """Returns a topic's messages as a consumer would read them, with the schema's defaults and types."""
-        topic = name_of(topic)
-        if topic not in self._topics.records:
-            raise SettingsError(refusals.topics_missing([topic]))
-        reading = Reading(self._codec, plain=any(entry.name == topic for entry in self._catalogue.topics))
-        return [reading.message(record, 1) for record in self._topics.records[topic]]
+        self._prepare(topic)
+        name = name_of(topic)
+        if name not in self._topics.records:
+            raise SettingsError(refusals.topics_missing([name]))
+        is_plain = isinstance(topic, str) and any(entry.name == name for entry in self._catalogue.topics)
+        reading = Reading(self._codec, plain=is_plain, streams=[topic])
+        return [reading.message(record, 1) for record in self._topics.records[name]]
+
+    def _prepare(self, topic: object) -> None:
+        """Creates a handle's topics. Refuses a name that no catalogue gives a schema."""
+        if isinstance(topic, Readable):
+            self._topics.add(topic)
+        elif isinstance(topic, str) and not self._has_catalogue:
+            raise SettingsError(
+                f"this FakeProducer has no schema for the name {topic}: use the stream's handle from "
+                '`messaging generate`, or pass the catalogue\'s folder, as in FakeProducer("schemas")'
+            )
 
     def _connect(self, kafka: Mapping[str, Any] | None, registry: Mapping[str, str] | None) -> None:
         del kafka, registry
-        self._codec = Codec(FakeRegistry(self._catalogue), is_deployed=False)
+        self._codec = FakeCodec(self._registry)
         self._delivery_seconds = 0
         self._poller = cast("Any", self._topics)
 

@@ -3,12 +3,15 @@
 import time
 from collections.abc import Callable, Mapping, Sequence
 from copy import copy, deepcopy
+from functools import lru_cache
 from typing import Any, TypedDict, Unpack, overload
 
+from messaging.client.handle_codec import HandleCodec
 from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.message import Message
 from messaging.client.reading import Bytes
+from messaging.client.testing.fake_registry import FakeCodec, FakeRegistry
 
 GivenHeaders = Sequence[tuple[str, bytes | str | None]] | Mapping[str, bytes | str | None]
 
@@ -97,22 +100,38 @@ def message(
 ) -> Message:
     """Builds a message to test a handler with.
 
-    No schema checks it. For messages that a schema has checked, use `FakeProducer.messages`.
+    With a handle as its `topic`, the handle's schemas check value and key, and add defaults. Otherwise no
+    schema checks it: for a name's schema, use `FakeProducer.messages`.
 
     Args:
         value: the decoded value, as the handler gets it; None is a tombstone.
         key: the decoded key, as the handler gets it.
         headers: a mapping, or pairs; text becomes bytes.
-        topic: the name of its stream.
+        topic: the handle or the name of its stream.
         partition: `deliver` keeps the order, and makes batches, within each partition.
         offset: `deliver` increases it if it is not above the previous offset of the partition.
         timestamp: milliseconds since 1970; by default the present time.
         attempt: matters only if you call the handler directly; `deliver` counts attempts itself.
+
+    Raises:
+        InvalidMessage: value or key do not fit the handle's schemas.
     """
     if timestamp is None:
         timestamp = time.time_ns() // 1_000_000
-    record = FakeRecord(value, key, header_pairs(headers), (name_of(topic), partition, offset), timestamp)
-    return Message(value, record, _AsGiven(), attempt)
+    position = name_of(topic), partition, offset
+    if isinstance(topic, str):
+        return Message(
+            value, FakeRecord(value, key, header_pairs(headers), position, timestamp), _AsGiven(), attempt
+        )
+    codec = _codec_of(topic)
+    data, key = codec.write(topic.name, value, key)
+    record = FakeRecord(data, key, header_pairs(headers), position, timestamp)
+    return Message(None if data is None else codec.value(topic.name, data), record, codec, attempt)
+
+
+@lru_cache
+def _codec_of(handle: Readable) -> HandleCodec:
+    return HandleCodec(FakeCodec(FakeRegistry()), handle)
 
 
 def for_attempt(original: Message, attempt: int) -> Message:

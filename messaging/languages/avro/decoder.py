@@ -29,8 +29,14 @@ _FLOAT_BITS = 24
 class Decoder:
     """Decodes data of a writer's schema into values of a reader's. Thread-safe."""
 
-    def __init__(self, writer: AvroSchema, reader: AvroSchema, *, logical: bool) -> None:
-        """Takes schemas with all their types. Unless `logical`, times stay numbers and decimals are text."""
+    def __init__(
+        self, writer: AvroSchema, reader: AvroSchema, *, logical: bool, is_whole: bool = False
+    ) -> None:
+        """Takes schemas with all their types. Unless `logical`, times stay numbers and decimals are text.
+
+        If `is_whole`, records also keep the fields that the reader lacks, or knows only by an alias.
+        """
+        self._is_whole = is_whole
         self._conversion = avro_logical.to_python if logical else avro_logical.to_json
         self._defaults = Defaults(reader.types)
         self._reader = reader
@@ -111,14 +117,17 @@ class Decoder:
     def _record(self, written: Type, read: Type, schemas: tuple[AvroSchema, AvroSchema]) -> Decode:
         parts: list[tuple[str | None, Decode]] = []
         blank = dict.fromkeys(field["name"] for field in read["fields"])
-        has_dropped = False
+        renamed: list[tuple[str, str]] = []
+        is_changed = False
 
         def decode(data: bytes, at: int) -> tuple[Any, int]:
             values = blank.copy()
             for name, decode_part in parts:
                 values[name], at = decode_part(data, at)
-            if has_dropped:
-                del values[None]
+            if is_changed:
+                values.pop(None, None)
+                for old_name, new_name in renamed:
+                    values[old_name] = values[new_name]
             return values, at
 
         is_empty = self._takes_no_bytes(written, schemas[0])
@@ -128,10 +137,14 @@ class Decoder:
         for field in written["fields"]:
             if target := targets.get(field["name"]):
                 parts.append((target["name"], self._of(field["type"], target["type"], schemas)))
+                if self._is_whole and field["name"] not in blank:
+                    renamed.append((field["name"], target["name"]))
             else:
-                parts.append((None, self._of(field["type"], field["type"], (schemas[0], schemas[0]))))
-                has_dropped = True
+                as_written = self._of(field["type"], field["type"], (schemas[0], schemas[0]))
+                is_kept = self._is_whole and field["name"] not in blank
+                parts.append((field["name"] if is_kept else None, as_written))
         filled = {name for name, _ in parts}
+        is_changed = bool(renamed) or None in filled
         parts += [
             (field["name"], self._default(field)) for field in read["fields"] if field["name"] not in filled
         ]

@@ -11,6 +11,7 @@ from functools import cached_property
 from typing import Any, Self
 
 from messaging.errors import ResolutionError, SchemaError
+from messaging.languages import time_limit
 from messaging.languages.avro import compatibility
 from messaging.languages.avro import schema as avro
 from messaging.languages.avro.copying import Copier, is_same_copy
@@ -21,7 +22,16 @@ from messaging.languages.avro.objects import AvroObjects
 from messaging.languages.avro.scalars import Encode, MisfitError
 from messaging.languages.avro.schema import AvroSchema
 from messaging.languages.avro.shape import shape_of
-from messaging.languages.interface import AVRO, HEADER, Coder, CompileError, Language, WireError, id_of
+from messaging.languages.interface import (
+    AVRO,
+    HEADER,
+    Coder,
+    CompileError,
+    Language,
+    OutdatedError,
+    WireError,
+    id_of,
+)
 from messaging.languages.objects import Record
 from messaging.languages.shape import Shape
 from messaging.texts.mismatches import Mismatch
@@ -118,10 +128,11 @@ class AvroCoder(Coder):
             self.named = self._schema.types
             """The named types that it uses, by full name."""
             self._encode = Encoder(self.named).of(self._schema.type)
-            self._decoders: dict[tuple[AvroCoder | None, bool], Decoder] = {}
-            self._has_empty_lists = self._decoder(None, logical=True).has_empty_lists
+            self._decoders: dict[tuple[AvroCoder | None, bool, bool], Decoder] = {}
+            self._has_empty_lists = self._decoder(None, logical=True, is_whole=False).has_empty_lists
         except (SchemaError, LookupError, TypeError, RecursionError) as error:  # a registry may hold anything
             raise CompileError(self.kind, number, error) from None
+        self._mismatches: dict[AvroCoder, list[Mismatch]] = {}
         self._json_encoders: dict[type[Encoder], Encode] = {}
         self._objects = AvroObjects(self.named)
         self._copiers: dict[AvroCoder, Copier] = {}
@@ -150,14 +161,18 @@ class AvroCoder(Coder):
             return str(MisfitError(*error.at(name)))
         return ""
 
-    def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
+    def read(
+        self, data: bytes, reader: Self | None = None, *, logical: bool = True, is_whole: bool = False
+    ) -> Any:
         """Decodes bytes in the wire format; with a `reader`, the value is converted to its schema.
 
         Raises a WireError if the data does not match this schema, a ResolutionError if the reader cannot
         read it.
         """
         try:
-            decoder = self._decoders.get((reader, logical)) or self._decoder(reader, logical=logical)
+            decoder = self._decoders.get((reader, logical, is_whole)) or self._decoder(
+                reader, logical=logical, is_whole=is_whole
+            )
             value, end = decoder.read(data, HEADER)
         except ResolutionError:
             raise
@@ -173,6 +188,23 @@ class AvroCoder(Coder):
             raise WireError(f"{left} bytes follow the data of schema {self.id}")
         return value
 
+    def read_whole(self, data: bytes, reader: Self) -> Any:
+        """A field that an alias has renamed has both names."""
+        return self.read(data, reader, is_whole=True)
+
+    def refuse_unreadable(self, data: bytes, newest: Self) -> None:
+        """If the schemas are incompatible, the data decides. A device's large message is not decoded."""
+        if newest not in self._mismatches:
+            self._mismatches[newest] = compatibility.mismatches(newest._schema, self._schema)
+        if time_limit.is_set() and len(data) > _SMALL_BYTES:
+            if self._mismatches[newest]:
+                raise OutdatedError(self._mismatches[newest][0])
+            return
+        try:
+            self.read(data, newest)
+        except (ResolutionError, WireError) as error:
+            raise OutdatedError(error) from None
+
     def read_fields(self, data: bytes, value: Any, names: tuple[str, ...]) -> Any:
         """A large message is encoded again with only these fields."""
         if self.fields is None or len(data) <= _SMALL_BYTES:
@@ -185,10 +217,10 @@ class AvroCoder(Coder):
         part = self._parts[names]
         return part.read(part.write_json({name: value[name] for name in names if name in value}))
 
-    def _decoder(self, reader: Self | None, *, logical: bool) -> Decoder:
+    def _decoder(self, reader: Self | None, *, logical: bool, is_whole: bool) -> Decoder:
         target = (reader or self)._schema  # noqa: SLF001 - of the same class
-        self._decoders[reader, logical] = Decoder(self._schema, target, logical=logical)
-        return self._decoders[reader, logical]
+        decoder = Decoder(self._schema, target, logical=logical, is_whole=is_whole)
+        return self._decoders.setdefault((reader, logical, is_whole), decoder)
 
     def write(self, value: Any) -> bytes:
         """Encodes a value in the wire format. An unchanged value that was read gets its original bytes.

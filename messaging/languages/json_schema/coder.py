@@ -14,13 +14,21 @@ import jsonschema_rs
 
 from messaging.errors import ResolutionError
 from messaging.languages import time_limit
-from messaging.languages.interface import HEADER, JSON, Coder, CompileError, ContentError, WireError
+from messaging.languages.interface import (
+    HEADER,
+    JSON,
+    Coder,
+    CompileError,
+    ContentError,
+    OutdatedError,
+    WireError,
+)
 from messaging.languages.json_schema.document import JsonFile
 from messaging.languages.json_schema.forms import opened
 from messaging.languages.json_schema.objects import JsonObjects
 from messaging.languages.json_schema.shape import Shapes
 from messaging.languages.json_schema.validation import Dialect, judged, validator
-from messaging.languages.shape import Shape
+from messaging.languages.shape import Shape, is_declared, remove_unknown, unknown_paths
 from messaging.texts.documents import load_json
 from messaging.texts.numbers import LongNumber
 from messaging.texts.text import shown
@@ -91,6 +99,25 @@ class JsonCoder(Coder):
         if reader and reader is not self and not reader.accepts(text, checked, is_open=True):
             raise ResolutionError
         return value
+
+    def read_exactly(self, data: bytes, reader: Self) -> Any:
+        """Removes the properties that the reader's `"additionalProperties": false` refuses."""
+        if reader._schema == self._schema:
+            return self.read(data)
+        value = self.read(data, reader)
+        remove_unknown(value, [reader.shape])
+        return value
+
+    def refuse_unreadable(self, data: bytes, newest: Self) -> None:
+        """An open object of this version must not let in a misspelt property that the newest refuses."""
+        text, value, checked = self._parsed(data, is_valid=True)
+        for path in unknown_paths(value, [newest.shape]):
+            if not is_declared(path, self.shape):
+                raise WireError(f"that does not declare {'.'.join(map(str, path))}")
+        if time_limit.is_set() and newest.shape.is_costly:
+            newest._shapes.rehearse(checked)
+        if not newest.accepts(text, checked, is_open=True):
+            raise OutdatedError("it breaks a rule of that version")
 
     def accepts(self, text: str, checked: Any, *, is_open: bool = False) -> bool:
         """Whether JSON is valid in any dialect. `is_open` also allows properties that the schema lacks."""

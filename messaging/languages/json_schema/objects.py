@@ -12,7 +12,7 @@ import jsonschema_rs
 from messaging.languages.json_schema import patterns
 from messaging.languages.json_schema.document import DRAFT, JsonFile, parts
 from messaging.languages.json_schema.validation import Dialect, judged, validator
-from messaging.languages.objects import Choice, fields_of, has_objects, without_schema
+from messaging.languages.objects import Choice, Instance, has_objects, without_schema
 
 Place = tuple[Any, str]
 """A schema, and the file that it is in."""
@@ -51,11 +51,20 @@ class JsonObjects:
                     if self._fits(places, form := self._plain([*places, *branch], value, decided)):
                         return form
                 break
-        value = fields_of(value)
+        if isinstance(value, Instance):
+            value = {
+                name: part for name, part in value.fields.items() if not self._is_unset(places, name, part)
+            }
         if not isinstance(value, Mapping):
             return [self._plain([*_of_item(places, at)], item) for at, item in enumerate(value)]
         members = {self._name(places, name): member for name, member in value.items()}
         return {name: self._plain([*_of_member(places, name)], member) for name, member in members.items()}
+
+    def _is_unset(self, places: list[Place], name: Any, member: Any) -> bool:
+        """Whether an object's field is None only because a class cannot leave an optional property out."""
+        if member is not None or any(name in node.get("required", ()) for node, _ in places):
+            return False
+        return not self._fits([*_of_member(places, name)], None)
 
     def _name(self, places: list[Place], name: Any) -> Any:
         """Converts the key of a mapping."""

@@ -10,13 +10,13 @@ from google.protobuf import descriptor_pool, json_format, message_factory
 from google.protobuf.message import DecodeError, EncodeError, Message
 
 from messaging.errors import ResolutionError
-from messaging.languages.interface import HEADER, PROTOBUF, Coder, CompileError, WireError
-from messaging.languages.protobuf import objects, values
+from messaging.languages.interface import HEADER, PROTOBUF, Coder, CompileError, OutdatedError, WireError
+from messaging.languages.protobuf import objects, rules, values
 from messaging.languages.protobuf.descriptors import all_messages
 from messaging.languages.protobuf.files import ProtoFile, with_built_in
 from messaging.languages.protobuf.shape import shape_of
 from messaging.languages.protobuf.survey import UnknownFieldSurvey
-from messaging.languages.shape import Shape
+from messaging.languages.shape import Shape, declares_more
 
 
 class ProtobufCoder(Coder):
@@ -28,6 +28,10 @@ class ProtobufCoder(Coder):
     def __init__(self, number: int, schema: ProtoFile) -> None:
         """Takes a whole schema; raises a WireError if it is unusable."""
         super().__init__(number)
+        self._schema = schema
+        self._fuller: dict[ProtobufCoder, ProtobufCoder | None] = {}
+        """For each reader: this schema's coder of the reader's message, if it has fields that those lack."""
+        self._misreadings: dict[ProtobufCoder, list[str]] = {}
         self._pool = descriptor_pool.DescriptorPool()
         self._indexes = {name: indexes for name, indexes, _ in all_messages(schema.descriptor)}
         self._names = {indexes: name for name, indexes in self._indexes.items()}
@@ -91,6 +95,26 @@ class ProtobufCoder(Coder):
             return (target._read if logical else target._read_json)(message)  # noqa: SLF001 - as above
         except (json_format.Error, DecodeError, TypeError, ValueError, OverflowError) as error:
             raise WireError(f"the data is not valid for schema {self.id}: {error}") from None
+
+    def read_whole(self, data: bytes, reader: Self) -> Any:
+        """A field that only this schema has gets this schema's default if it is not set."""
+        value = self.read(data, reader)
+        if reader not in self._fuller:
+            writer = self.for_message(reader._name)
+            self._fuller[reader] = writer if declares_more(writer.shape, reader.shape) else None
+        if fuller := self._fuller[reader]:
+            _add_missing(value, fuller.read(data))
+        return value
+
+    def refuse_unreadable(self, data: bytes, newest: Self) -> None:
+        """The schemas decide: bytes do not show that a number has come to mean another field."""
+        del data
+        if self._name != newest._name:
+            raise OutdatedError(f"it is the message {self._name}")
+        if newest not in self._misreadings:
+            self._misreadings[newest] = sorted(rules.undeliverable(newest._schema, self._schema))
+        if self._misreadings[newest]:
+            raise OutdatedError(self._misreadings[newest][0])
 
     def read_as(self, data: bytes, generated: Any) -> Any:
         """Refuses the class of another message."""
@@ -225,6 +249,17 @@ class ProtobufCoder(Coder):
         other = copy(self)
         other._choose(name)  # noqa: SLF001 - of the same class
         return other
+
+
+def _add_missing(value: Any, fuller: Any) -> None:
+    """Adds the fields that only another reading of the same message has, at any depth."""
+    if isinstance(value, dict) and isinstance(fuller, dict):
+        for name, member in fuller.items():
+            if value.setdefault(name, member) is not member:
+                _add_missing(value[name], member)
+    elif isinstance(value, list) and isinstance(fuller, list):
+        for item, fuller_item in zip(value, fuller, strict=False):
+            _add_missing(item, fuller_item)
 
 
 def _zigzags(*numbers: int) -> bytes:

@@ -6,13 +6,14 @@ from collections.abc import Callable
 from dataclasses import replace
 from functools import cached_property
 
+from messaging.admin.codec import TopicCodec
 from messaging.admin.model import Record
 from messaging.conventions import tokens
 from messaging.errors import CommandError, MessagingError
 from messaging.languages.interface import Coder, WireError
 from messaging.messages.replay import messages
 from messaging.messages.replay.messages import Decision, Fate
-from messaging.registry.wire import WireCodec
+from messaging.registry.versions import VisibleVersions
 from messaging.stack import Stack
 from messaging.streams.devices import rejected
 from messaging.streams.devices.route import OUTPUT, Route
@@ -42,7 +43,7 @@ def deployed_route(stack: Stack, cluster_id: str, stream: str) -> Route:
 class Payloads:
     """The rejected payloads of one stream. Route and schemas are read when the first one is found."""
 
-    def __init__(self, stream: str, route: Callable[[], Route], codec: WireCodec | None, limit: int) -> None:
+    def __init__(self, stream: str, route: Callable[[], Route], codec: TopicCodec | None, limit: int) -> None:
         """`limit` is the stream's ``max.message.bytes``."""
         self._stream = stream
         self._find_route = route
@@ -51,7 +52,7 @@ class Payloads:
         self._reasons: set[str] = set()
 
     @cached_property
-    def _deployed(self) -> tuple[Route, Coder, Coder | None] | None:
+    def _deployed(self) -> tuple[Route, Coder, Coder | None, tuple[Coder, ...]] | None:
         try:
             route = replace(self._find_route(), limit=self._limit)
         except MessagingError as error:
@@ -70,7 +71,8 @@ class Payloads:
             raise CommandError(
                 f"the registry lacks a schema of {self._stream}. `messaging health` says how to get it back"
             )
-        return route, of_value, of_key
+        earlier = VisibleVersions(self._codec.registry, f"{self._stream}-value").earlier(of_value)
+        return route, of_value, of_key, earlier
 
     def decide(self, dead_letter: Record) -> Decision:
         """Return all messages that a payload becomes, or why it stays."""
@@ -79,9 +81,9 @@ class Payloads:
             return Decision(dead_letter, Fate.CUT)
         if not self._deployed:
             return Decision(dead_letter, Fate.PAYLOAD)
-        route, of_value, of_key = self._deployed
+        route, of_value, of_key, earlier = self._deployed
         try:
-            records, _ = route.convert(topic, dead_letter.value or b"", arrived_ms, of_value, of_key)
+            records, _ = route.convert(topic, dead_letter.value or b"", arrived_ms, of_value, of_key, earlier)
         except WireError as error:
             return self._misfit(dead_letter, str(error))
         converted = [

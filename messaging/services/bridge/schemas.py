@@ -1,4 +1,4 @@
-"""Fetches a stream's newest schemas in the background, so that a slow registry blocks no other stream."""
+"""Fetches a stream's schemas in the background, so that a slow registry blocks no other stream."""
 
 import math
 import time
@@ -8,6 +8,7 @@ from typing import NamedTuple
 from messaging.client.codec import Codec
 from messaging.languages.interface import Coder
 from messaging.registry.client import RegistryClient, RegistryError
+from messaging.registry.versions import VisibleVersions
 from messaging.streams.devices.route import Route
 
 _RENEWAL_SECONDS = 60.0
@@ -19,6 +20,8 @@ class Coders(NamedTuple):
 
     of_value: Coder
     of_key: Coder | None
+    earlier: tuple[Coder, ...] = ()
+    """The earlier versions of the value, the highest first, which devices may still send."""
 
 
 class StreamSchemas:
@@ -29,6 +32,8 @@ class StreamSchemas:
         self._registry = registry
         self._background = background
         self._coders: Coders | None = None
+        self._versions: dict[int, VisibleVersions] = {}
+        """The fetched versions, by the id of the newest: a renewal asks only for their list."""
         self._request: Future[Coders] | None = None
         self._asked_at = -math.inf
         self._checked_at = -math.inf
@@ -58,11 +63,12 @@ class StreamSchemas:
         """Asks the registry, unless a request is on its way."""
         if not self._request:
             self._asked_at = time.monotonic()
-            self._request = self._background.submit(self._fetch)
+            self._request = self._background.submit(self._fetch, self._versions)
 
     def forget(self) -> None:
         """Makes messages wait for a new answer of the registry."""
         self._coders = None
+        self._versions = {}
         self._request = None
         self._asked_at = -math.inf
 
@@ -75,11 +81,14 @@ class StreamSchemas:
             self._coders = request.result()
             self.problem = ""
 
-    def _fetch(self) -> Coders:
+    def _fetch(self, versions: dict[int, VisibleVersions]) -> Coders:
         codec = Codec(self._registry)
         stream = self._route.stream
         of_value = codec.newest(f"{stream}-value")
         of_key = codec.newest(f"{stream}-key")
         if of_value is None or (of_key is None and self._route.has_key_schema):
             raise RegistryError(f"{stream} has no schema yet")
-        return Coders(of_value, of_key)
+        if of_value.id not in versions:
+            versions.clear()
+            versions[of_value.id] = VisibleVersions(self._registry, f"{stream}-value")
+        return Coders(of_value, of_key, versions[of_value.id].earlier(of_value))

@@ -1,15 +1,16 @@
 """Turns the payload of an MQTT message into records of its stream, or into a dead letter. Pure."""
 
 import re
-from collections.abc import Iterator, Mapping
-from dataclasses import asdict, dataclass
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from functools import lru_cache
 from itertools import islice, product
 from typing import Any, NamedTuple, Self
 from zoneinfo import ZoneInfo
 
 from messaging.languages import time_limit
 from messaging.languages.interface import Coder, TooLargeError, WireError
-from messaging.languages.shape import remove_unknown
+from messaging.languages.shape import declares_more, remove_unknown
 from messaging.streams.dead_letters import MQTT_TOPIC_HEADER, DeadLetterClass, queue_name
 from messaging.streams.devices import reading, rejected, times, zones
 from messaging.streams.devices.rejected import KEPT_BYTES
@@ -34,6 +35,7 @@ _FRAME_BYTES = 150
 _WHOLE_NUMBER = re.compile(r"0|-?[1-9][0-9]{0,18}")
 _MOST_READINGS = 16
 _PLAIN_JSON = PayloadRules()
+_declares_more = lru_cache(1024)(declares_more)
 
 
 class OutgoingRecord(NamedTuple):
@@ -105,16 +107,25 @@ class Route:
         }
 
     def convert(
-        self, topic: str, payload: bytes, arrived_ms: int, of_value: Coder, of_key: Coder | None
+        self,
+        topic: str,
+        payload: bytes,
+        arrived_ms: int,
+        of_value: Coder,
+        of_key: Coder | None,
+        earlier: Sequence[Coder] = (),
     ) -> Converted:
-        """Returns all records of a message, or raises a WireError: a TooLargeError if it is past a limit."""
+        """Returns all records of a message, or raises a WireError: a TooLargeError if it is past a limit.
+
+        If the newest version refuses the payload, or ignores some fields, the `earlier` ones are tried.
+        """
         if len(payload) > self.limit:
             raise TooLargeError(f"{self.stream} takes at most {self.limit} bytes")
-        conversion = _Conversion(self, topic, arrived_ms, of_value, of_key)
+        versions = _Versions(self, topic, arrived_ms, of_value, of_key, earlier)
         try:
             if len(payload) + len(topic) <= _SMALL_BYTES and not of_value.shape.is_costly:
-                return conversion.of(payload)
-            return time_limit.within(MOST_SECONDS, lambda: conversion.of(payload))
+                return versions.convert(payload)
+            return time_limit.within(MOST_SECONDS, lambda: versions.convert(payload))
         except time_limit.TimeLimitError:
             raise TooLargeError(f"checking it takes more than {MOST_SECONDS:g} seconds") from None
         except RecursionError:
@@ -129,12 +140,80 @@ class Route:
         return OutgoingRecord(self.queue, kept, headers[MQTT_TOPIC_HEADER], tuple(headers.items()))
 
 
+class _Versions(NamedTuple):
+    """Chooses the version of the schema for one MQTT message: a fleet is not upgraded in one step."""
+
+    route: Route
+    topic: str
+    arrived_ms: int
+    newest: Coder
+    of_key: Coder | None
+    earlier: Sequence[Coder]
+
+    def convert(self, payload: bytes) -> Converted:
+        """Converts with the highest version that ignores the fewest fields; raises the newest's refusal."""
+        conversion = _Conversion(self.route, self.topic, self.arrived_ms, self.newest, self.of_key)
+        try:
+            converted = conversion.of(payload)
+        except TooLargeError:
+            raise
+        except WireError:
+            if older := self._best(payload, self.earlier, None):
+                return older
+            raise
+        if not converted.ignored_fields:
+            return converted
+        fuller = [coder for coder in self.earlier if _declares_more(coder.shape, self.newest.shape)]
+        return self._best(payload, fuller, converted) or converted
+
+    def _best(self, payload: bytes, coders: Sequence[Coder], best: Converted | None) -> Converted | None:
+        if coders and not time_limit.is_set():
+            return time_limit.within(MOST_SECONDS, lambda: self._best(payload, coders, best))
+        for coder in coders:
+            time_limit.check()
+            try:
+                converted = self._with_earlier(payload, coder)
+            except WireError:
+                continue
+            if not converted.ignored_fields:
+                return converted
+            if best is None or converted.ignored_fields < best.ignored_fields:
+                best = converted
+        return best
+
+    def _with_earlier(self, payload: bytes, coder: Coder) -> Converted:
+        """If the route fills a field that this version lacks, the newest is written, and counts the loss."""
+        route = self.route
+        filled = {*route.pattern.names, *route.rules.constants, route.rules.arrival_time}
+        lacking = filled.intersection(self.newest.fields or ()).difference(coder.fields or ())
+        of_key = None if lacking else self.of_key
+        conversion = _Conversion(
+            route, self.topic, self.arrived_ms, coder, of_key, newest=self.newest, unfilled=lacking
+        )
+        converted = conversion.of(payload)
+        for record in converted.records:
+            coder.refuse_unreadable(record.value, self.newest)
+        if not lacking:
+            return converted
+        lenient = replace(route, rules=replace(route.rules, ignores_unknown=True))
+        return _Conversion(lenient, self.topic, self.arrived_ms, self.newest, self.of_key).of(payload)
+
+
 class _Conversion:
     """Converts one MQTT message, and holds the values that its records share."""
 
     def __init__(
-        self, route: Route, topic: str, arrived_ms: int, of_value: Coder, of_key: Coder | None
+        self,
+        route: Route,
+        topic: str,
+        arrived_ms: int,
+        of_value: Coder,
+        of_key: Coder | None,
+        *,
+        newest: Coder | None = None,
+        unfilled: Collection[str] = (),
     ) -> None:
+        """If `of_value` is an earlier version, no field of the `newest` counts as unknown."""
         levels = route.pattern.match(topic)
         if levels is None:
             raise WireError(f"its topic does not match {route.pattern.text}")
@@ -142,13 +221,17 @@ class _Conversion:
             raise WireError(f"its topic has no {route.pattern.names[levels.index('')]}")
         self._route = route
         self._of_value = of_value
+        self._newest = newest
         self._of_key = of_key
         self._levels = dict(zip(route.pattern.names, levels, strict=True))
         self._key_text = "/".join(levels) or topic
         self._topic = topic.encode(errors="replace")
         self._ignored = 0
         self._defaults = route.rules.constants
-        if name := route.rules.arrival_time:
+        if unfilled:
+            self._levels = {name: level for name, level in self._levels.items() if name not in unfilled}
+            self._defaults = {name: value for name, value in self._defaults.items() if name not in unfilled}
+        if (name := route.rules.arrival_time) and name not in unfilled:
             self._defaults = {**self._defaults, name: reading.time_for(of_value.shape, name, arrived_ms)}
 
     def of(self, payload: bytes) -> Converted:
@@ -159,6 +242,10 @@ class _Conversion:
             if not payload:  # valid Protobuf, but in MQTT it clears a retained message
                 raise WireError("it is empty")
             data, self._ignored = self._of_value.known_binary(payload, may_drop=rules.ignores_unknown)
+            if self._ignored and self._newest:
+                whole, kept = (self._newest.known_binary(each, may_drop=True)[0] for each in (payload, data))
+                if len(kept) < len(whole):
+                    raise WireError("it has a field of a later version")
             contents = [data]
         elif rules.field or rules.split:
             contents = reading.contents(payload, rules, self._of_value.shape)
@@ -194,7 +281,8 @@ class _Conversion:
 
     def _record(self, content: Any) -> OutgoingRecord:
         if self._route.rules.ignores_unknown:
-            self._ignored += remove_unknown(content, [self._of_value.shape])
+            shapes = [self._of_value.shape, self._newest.shape] if self._newest else [self._of_value.shape]
+            self._ignored += remove_unknown(content, shapes)
         if zone := self._route.rules.time_zone:
             content = zones.with_zone(content, [self._of_value.shape], ZoneInfo(zone))
         content = times.in_field_units(content, self._route.rules, self._of_value)

@@ -10,6 +10,7 @@ from messaging.messages.replay.compacted import NewestRecords
 from messaging.messages.replay.messages import Fate
 from messaging.messages.replay.payloads import Payloads
 from tests.support.device_payloads import avro, routed
+from tests.unit.admin.known import Registry
 
 STREAM = routed(avro(n="int", t="long"), field="n", arrival_time="t", split=True)
 
@@ -20,7 +21,7 @@ def letter(payload=b"1", topic="d/a", arrived=50, offset=0, **options):
 
 
 def decide(dead_letter):
-    codec = SimpleNamespace(newest={"s-value": STREAM.of_value}.get)
+    codec = SimpleNamespace(newest={"s-value": STREAM.of_value}.get, registry=Registry())
     return Payloads("s", lambda: STREAM.route, codec, 10_000).decide(dead_letter)
 
 
