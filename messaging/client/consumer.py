@@ -451,6 +451,9 @@ class Consumer:
         elif assignment.is_unread:
             log.warning("the group's committed offsets are still unknown, and another consumer takes over")
             self._reconnect(assignment)
+        elif self._topic_watcher.unassigned.take_gap(self._commits.join_state):
+            self._consumer.unsubscribe()  # a new consumer of a static member would cause no rebalance
+            self._subscribe(assignment)
         elif self._cut_off.is_due:
             self._leave_cut_off_broker(assignment)
 

@@ -13,11 +13,12 @@ from typing import Any
 from confluent_kafka import KafkaException, TopicPartition
 
 from messaging.client.partition import Partitions
+from messaging.client.unassigned import UnassignedWatcher
 
 log = logging.getLogger("messaging.client")
 
 _DEBUG = "topic,cgrp"
-"""The second is for `JoinState`."""
+"""The second is for `JoinState` and `UnassignedWatcher`."""
 _CHANGED_ID = re.compile(r"Topic (\S+) changed id from (?!A{22})\S+ to (?!A{22})")
 """An id that is not known yet is zero, which Base64 writes as 22 times A."""
 _DELEGATED = re.compile(r" (\S+) \[(\d+)\]: delegating to broker \S+/(\d+) ")
@@ -43,6 +44,7 @@ class TopicWatcher:
         """The topics whose id has changed since the last `rewind`."""
         self.brokers: dict[tuple[str, int], int] = {}
         """The broker from which each partition is fetched: its leader, or a replica in the client's rack."""
+        self.unassigned = UnassignedWatcher()
 
     def settings(self) -> dict[str, Any]:
         """The settings to add to the consumer's."""
@@ -52,6 +54,7 @@ class TopicWatcher:
         """Receives a line from librdkafka."""
         line = template % arguments
         self._on_line(line)
+        self.unassigned.note(line)
         if changed := _CHANGED_ID.search(line):
             self.recreated.add(changed[1])
         elif delegated := _DELEGATED.search(line):

@@ -15,10 +15,11 @@ from messaging.kafka import progress_note
 from tests.fakes.client_brokers import Broker
 from tests.support import harness
 from tests.support.harness import wait_for
+from tests.support.kafka_relay import METADATA, KafkaRelay
 
 pytestmark = harness.needs("node", "npm")
 TOPIC = "readings"
-OFFSET_FETCH, HEARTBEAT, LEAVE_GROUP = 9, 12, 13
+OFFSET_FETCH, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP = 9, 11, 12, 13
 GROUP = {
     "session.timeout.ms": 3000,
     "heartbeat.interval.ms": 100,
@@ -90,6 +91,36 @@ def test_a_partition_is_read_from_its_commit_though_requests_for_that_fail(launc
 
     program.says("done 0 1")
     assert "done 0 0" not in program.output()
+
+
+class LaggingCoordinator(KafkaRelay):
+    """Leaves the topic out of one answer: that from which the group's leader makes its first assignment."""
+
+    def __init__(self, broker):
+        super().__init__(int(broker.kafka["bootstrap.servers"].rpartition(":")[2]))
+        broker.advertise(self.brokers)
+        self.has_lagged = False
+        self._joined_on = None
+
+    def _respond(self, request, broker):
+        key = int.from_bytes(request[:2])
+        if key == JOIN_GROUP:
+            self._joined_on = broker
+        elif key == METADATA and broker is self._joined_on and not self.has_lagged:
+            self.has_lagged = True
+            request = request.replace(TOPIC.encode(), TOPIC.upper().encode())
+        return super()._respond(request, broker)
+
+
+def test_a_partition_is_read_though_the_coordinator_did_not_know_it_in_the_rebalance(launch, broker):
+    send(broker, b"a")
+    with LaggingCoordinator(broker) as coordinator:
+        program = launch({"bootstrap.servers": coordinator.brokers})
+
+        program.says("done 0 0")
+
+    assert coordinator.has_lagged
+    assert program.output().count("only 0 of 1 partitions") == 1
 
 
 def test_a_stop_with_a_hung_handler_commits_the_other_messages_and_leaves_the_group(launch, broker):

@@ -26,6 +26,7 @@ import { Signal } from "./signal";
 import { startsAtBeginning } from "./startOffsets";
 import { endsBefore, LEAVE_MS, STOP_MS } from "./stopping";
 import type { KafkaError, Reader, Settings, Take, TakeBatches } from "../transport";
+import { UnassignedWatcher } from "./unassigned";
 
 const REVOKE_PARTITIONS = -174;
 
@@ -52,6 +53,7 @@ export class LibrdkafkaReader implements Reader {
   readonly #brokers = new BrokerWatcher();
   readonly #cutOff: CutOffWatcher;
   readonly #commitPace: CommitPace;
+  readonly #unassigned: UnassignedWatcher;
   readonly #vitals: Vitals;
   readonly #assignment: Assignment;
   readonly #logEnds = new LogEnds();
@@ -89,6 +91,7 @@ export class LibrdkafkaReader implements Reader {
   ) {
     this.#consumer = this.#createConsumer();
     this.#cutOff = new CutOffWatcher(Number(settings[REFRESH]));
+    this.#unassigned = new UnassignedWatcher(log);
     this.#commitPace = new CommitPace(this.#commitIntervalMs);
     this.#vitals = new Vitals(STATISTICS_MS, this.#patienceMs, this.#commitPace.joinState);
     this.#assignment = new Assignment({
@@ -131,6 +134,7 @@ export class LibrdkafkaReader implements Reader {
     });
     consumer.on("event.log", ({ message }) => {
       this.#commitPace.note(message);
+      this.#unassigned.note(message);
       this.#assignment.notes?.note(message);
       const fetch = fetchIn(message);
       if (fetch) this.#partitions.get(nameOf(fetch))?.gate.noteFetch(fetch);
@@ -284,6 +288,7 @@ export class LibrdkafkaReader implements Reader {
       await (records.length ? this.#rested : this.#news).wait(REST_MS);
       await this.#applyBackpressure();
       if (this.#replacementReasons.size && this.#topics.length && !this.#stopping) await this.#reconnect().catch(this.#fail);
+      else if (!this.#stopping && this.#unassigned.takeGap(this.#commitPace.joinState)) this.#rejoin();
     }
     clearInterval(work);
   }
@@ -307,6 +312,12 @@ export class LibrdkafkaReader implements Reader {
         this.log(7, String(error));
       }
     }
+  }
+
+  /** Makes the group rebalance, which a new consumer with the same `group.instance.id` would not. */
+  #rejoin(): void {
+    this.#consumer.unsubscribe();
+    this.#consumer.subscribe(this.#topics);
   }
 
   /** Goes on with a consumer that starts from `bootstrap.servers` and the committed offsets. */
