@@ -8,6 +8,7 @@ const { once } = require("node:events");
 const { readFileSync } = require("node:fs");
 const { createServer } = require("node:http");
 
+const { coder } = require("../../clients/node/dist/avro/coder");
 const { Codec } = require("../../clients/node/dist/codec");
 const { Branch, snapshot } = require("../../clients/node/dist/values");
 
@@ -51,6 +52,11 @@ async function run({ name, writer, reader, shared, values }, host) {
   register(`${name}-key`, writer);
   register(`${name}-later-value`, reader);
   const codecs = { stored: new Codec({ host }), logical: new Codec({ host }, undefined, true) };
+  // Java's reader, like a handle's, drops the fields that only the writer has.
+  const resolvers = mapped({ stored: false, logical: true }, (isLogical) => {
+    const [written, later] = [writer, reader].map((schema) => coder({ id, schema, shared: new Map(), isLogical, isExact: true }));
+    return (bytes) => written.read(bytes, later);
+  });
   const hex = (bytes) => bytes.toString("hex", HEADER);
   const results = [];
   for (const { data, plain } of values) {
@@ -58,8 +64,7 @@ async function run({ name, writer, reader, shared, values }, host) {
     const result = { written: hex(await codecs.stored.encode(`${name}-value`, untagged(plain))) };
     for (const [form, codec] of Object.entries(codecs)) {
       await codec.fetch(name, bytes, bytes);
-      await codec.fetch(`${name}-later`, bytes, null);
-      const [read, later, key] = [codec.value(name, bytes), codec.value(`${name}-later`, bytes), codec.key(name, bytes)];
+      const [read, later, key] = [codec.value(name, bytes), resolvers[form](bytes), codec.key(name, bytes)];
       result[form] = {
         read: tagged(read),
         key: tagged(key),

@@ -4,15 +4,18 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { types } from "node:util";
 
-import { coderOf } from "./coders";
+import { coderOf, headerOf } from "./coders";
+import { type Encoded, plainMessage, withKey } from "./encoding";
 import { InvalidMessage, RegistryError, SettingsError, Unreadable } from "./errors";
-import { type Coder, HEADER, Mismatch, OnlySource, Uncompilable, Unusable } from "./language";
+import { coderOfHandle, registeredCoder } from "./handleSchemas";
+import { type Coder, HEADER, Mismatch, OnlySource, type Source, Uncompilable, Unusable } from "./language";
 import { streamOf } from "./letters";
 import { UNLESS_RECOVERING } from "./refusals";
-import { type Registered, Registry, type RegistrySettings } from "./registry";
-import { snapshot, text } from "./values";
+import { type Registered, Registry, type RegistrySettings, type Schemas } from "./registry";
+import type { StreamHandle } from "./streamHandle";
+import { snapshot } from "./values";
+import { Versions, type Written } from "./versions";
 
 const FORBIDDEN = 403;
 const WITHOUT_ID =
@@ -30,20 +33,15 @@ interface Newest {
   found?: Coder | undefined;
 }
 
-/** What a codec asks of a registry. */
-export type Schemas = Pick<Registry, "byId" | "version" | "referenced">;
-
-export interface Encoded {
-  value: Buffer | null;
-  key: Buffer | null;
-}
-
 export class Codec {
   readonly #registry: Schemas;
   readonly #schemas = new Map<number, Coder>();
   readonly #newest = new Map<string, Newest>();
-  /** The version in use of each subject; none where the schemas come from their files. */
-  readonly #versions = new Map<string, number | undefined>();
+  readonly #versions = new Map<string, Versions>();
+  /** The handle whose schemas take the place of the newest, and whether they need their ids. */
+  #handle: StreamHandle | undefined;
+  #isWriter = false;
+  readonly #writers = new WeakMap<StreamHandle, Codec>();
   readonly #readers = new Map<string, Coder | undefined>();
   /** The subjects of the topics' keys. */
   readonly #keySubjects = new Map<string, string>();
@@ -65,23 +63,52 @@ export class Codec {
     this.#registry = "byId" in registry ? registry : new Registry(registry, stopped);
   }
 
+  /** A codec that reads exactly the fields of a handle, with logical types. It asks the registry only for the writers' schemas. */
+  readerOf(handle: StreamHandle): Codec {
+    const codec = new Codec(this.#registry, this.now, true);
+    codec.#handle = handle;
+    return codec;
+  }
+
+  /** A codec that writes by a handle's schemas, and by no others. */
+  writerOf(handle: StreamHandle): Codec {
+    let codec = this.#writers.get(handle);
+    if (!codec) {
+      this.#writers.set(handle, (codec = this.readerOf(handle)));
+      codec.#isWriter = true;
+    }
+    return codec;
+  }
+
   /** The schema that a subject had when it was first seen; undefined if there is none yet. */
   newest(subject: string): Promise<Coder | undefined> {
     const known = this.#newest.get(subject);
     if (known && this.now() < known.until) return known.schema;
-    const asked = this.#registry.version(subject, "latest").then((found) => found && this.#ofSubject(subject, found));
+    const asked = this.#handle
+      ? this.#ofHandle(this.#handle, subject)
+      : this.#registry.version(subject, "latest").then((found) => found && this.#ofSubject(subject, found));
     // Until there is another answer, the last one holds: a registry that is away stops no producer.
-    const newest: Newest = { schema: asked, until: Infinity, ...(known && { schema: known.schema, found: known.found }) };
+    const newest: Newest = { schema: asked, until: Infinity, ...(known && !this.#handle && { schema: known.schema, found: known.found }) };
     this.#newest.set(subject, newest);
     const again = (): void => void (newest.until = this.now() + PATIENCE);
     asked.then(
       (schema) => {
         Object.assign(newest, { schema: asked, found: schema });
-        if (!schema) again();
+        if (!schema && !this.#handle) again();
       },
-      () => (known ? again() : this.#newest.delete(subject)),
+      (error: unknown) => {
+        // A handle's schema is not deployed yet: each message until then would fetch all versions.
+        if (this.#handle && error instanceof SettingsError) newest.until = this.now() + PATIENCE;
+        else if (known && !this.#handle) again();
+        else this.#newest.delete(subject);
+      },
     );
     return newest.schema;
+  }
+
+  /** Rejects if the registry does not let this client read a subject. */
+  async checkLogin(subject: string): Promise<void> {
+    await this.#registry.versions(subject);
   }
 
   /** Fetches the schemas of a record, so that `value` and `key` can read it; undefined if they are known. */
@@ -126,7 +153,7 @@ export class Codec {
     return id === 0 || this.#schemas.has(id);
   }
 
-  /** What a message says, as the newest schema of its stream has it. */
+  /** What a message says, as the handle has it, or else the newest schema of its stream with all that the writer wrote. */
   value(topic: string, bytes: Buffer): unknown {
     const id = idOf(bytes);
     if (!id) throw new Unreadable(`${bytes.length} bytes that name no schema: ${bytes.toString("hex", 0, 20)}. ${WITHOUT_ID}`);
@@ -146,48 +173,65 @@ export class Codec {
     if (bytes[0] !== 0 && isUtf8(bytes)) return bytes.toString();
     const id = idOf(bytes);
     // Other keys may begin with a zero byte, too: Java's numbers do.
-    if (!id || !this.#newest.get(this.#keySubject(topic))?.found?.writeKey) return Buffer.from(bytes);
+    const newest = id ? this.#newest.get(this.#keySubject(topic))?.found : undefined;
+    if (!newest?.writeKey) return Buffer.from(bytes);
     try {
-      return this.#read(bytes, this.#known(id));
+      return this.#read(bytes, this.#known(id), this.#handle && newest);
     } catch {
       return Buffer.from(bytes);
     }
   }
 
-  /** A value in the wire format, by the newest schema of a subject. */
+  /** A value in the wire format, by the newest schema of a subject that it fits. */
   async encode(subject: string, value: unknown): Promise<Buffer> {
-    return this.#written(subject, await this.newest(subject).catch(refuse), value);
+    return (await this.#written(subject, await this.newest(subject).catch(refuse), value)).bytes;
   }
 
-  /** A message of a topic by its newest schemas; at once if they are known, else from a copy of what it is now. */
+  /** A message of a topic; at once if the schemas that it needs are known, else from a copy of what it is now. */
   message(topic: string, value: unknown, key: unknown): Encoded | Promise<Encoded> {
+    if (this.#handle?.definition.value === null) return plainMessage(topic, value, key);
     const subjects = [`${topic}-value`, `${topic}-key`] as const;
     const asked = subjects.map((subject) => this.newest(subject));
     const known = subjects.map((subject) => this.#newest.get(subject)!);
     const isKnown = known.every((newest) => "found" in newest);
     if (!isKnown) [value, key] = [snapshot(value), snapshot(key)];
-    const encoded = ([ofValue, ofKey]: (Coder | undefined)[]): Encoded => {
-      const bytes = value === null ? null : this.#written(subjects[0], ofValue, value);
-      if (!ofKey) return { value: bytes, key: plainKey(key) };
-      if (!ofKey.writeKey) throw new InvalidMessage(`the schema ${subjects[1]} is not Avro, and keys are text or Avro`);
-      return { value: bytes, key: ofKey.writeKey(key, bytes && ofValue?.members && (key ?? null) === null ? ofValue.members(value) : value) };
+    const encoded = ([ofValue, ofKey]: (Coder | undefined)[]): Encoded | Promise<Encoded> => {
+      const written = value === null ? null : this.#written(subjects[0], ofValue, value);
+      if (!(written instanceof Promise)) return withKey(topic, value, written, key, ofKey);
+      [value, key] = [snapshot(value), snapshot(key)];
+      return written.then((late) => withKey(topic, value, late, key, ofKey));
     };
     return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded, refuse);
   }
 
-  #written(subject: string, schema: Coder | undefined, value: unknown): Buffer {
-    if (!schema) {
+  #written(subject: string, coder: Coder | undefined, value: unknown): Written | Promise<Written> {
+    if (!coder) {
       const ofStream = `${UNLESS_RECOVERING} correct the name, or add its stream to the catalogue and deploy it`;
       throw new InvalidMessage(`there is no schema ${subject} to write it by. ${ofStream}. To write to a plain topic, use sendBytes`);
     }
     try {
-      return schema.write(value);
+      return { bytes: coder.write(value), coder };
     } catch (error) {
-      const version = this.#versions.get(subject);
-      if (!(error instanceof InvalidMessage && version)) throw error;
-      const advice = "if the schema has changed since, deploy it and restart this producer";
-      throw new InvalidMessage(`${error.message} (version ${version} of ${subject}; ${advice})`);
+      if (!(error instanceof InvalidMessage)) throw error;
+      if (this.#handle) throw new InvalidMessage(`${error.message} (version ${this.#handle.version} of ${this.#handle.name}, which its handle has)`);
+      return this.#writtenByAnother(subject, value, error);
     }
+  }
+
+  /** After a refusal by the version in use: a build or a device may know an earlier one, and a handler may send on a later one. */
+  #writtenByAnother(subject: string, value: unknown, refusal: InvalidMessage): Written | Promise<Written> {
+    const versions = this.#versions.get(subject);
+    const orRefusal = (written: Written | string): Written => {
+      if (typeof written !== "string") return written;
+      const advice = "if the schema has changed since, deploy it and restart this producer";
+      const inUse = versions && this.#registry instanceof Registry ? ` (version ${versions.first} of ${subject}; ${advice})` : "";
+      throw new InvalidMessage(`${refusal.message}${inUse}${written && `. ${written}`}`);
+    };
+    const written = versions?.write(value) ?? "";
+    const refreshing = typeof written === "string" && versions?.refresh(refusal);
+    if (!refreshing) return orRefusal(written);
+    const copy = snapshot(value);
+    return refreshing.then(() => orRefusal(versions!.write(copy)), refuse);
   }
 
   #read(bytes: Buffer, writer: Coder, reader = writer): unknown {
@@ -215,7 +259,7 @@ export class Codec {
       await this.#fetch(id).catch((error: unknown) => {
         // Whoever reads it is told; what is the registry's fault is nobody's to read.
         const reader = this.#readers.get(topic);
-        const mayBeValid = id === valueId && reader && this.#languages.get(id) === this.#languages.get(reader.id);
+        const mayBeValid = id === valueId && reader && this.#languages.get(id) === (this.#handle?.definition.value?.type ?? this.#languages.get(reader.id));
         const isForeign = error instanceof Uncompilable ? !mayBeValid : error instanceof Unusable && reader;
         if (!(error instanceof Unreadable || isForeign)) throw error;
       });
@@ -256,8 +300,10 @@ export class Codec {
       return companion !== undefined;
     };
     try {
-      const coder = await this.#coder(found, isChosen);
-      if (this.#registry instanceof Registry) this.#versions.set(subject, found.version);
+      const coder = await this.#coder(found, { isChosen });
+      const compile = async (other: Registered, isLogical: boolean): Promise<Coder | undefined> =>
+        (other.schemaType ?? "AVRO") === (found.schemaType ?? "AVRO") ? await this.#usable(other, { message: coder.message ?? "", isLogical }) : undefined;
+      if (found.version && subject.endsWith("-value")) this.#versions.set(subject, new Versions(this.#registry, subject, found.version, compile, this.now));
       return coder;
     } catch (error) {
       // Keys in such a language stay bytes.
@@ -272,7 +318,21 @@ export class Codec {
     }
   }
 
-  async #coder(found: Registered, isChosen?: (message: string) => Promise<boolean>): Promise<Coder> {
+  async #ofHandle(handle: StreamHandle, subject: string): Promise<Coder | undefined> {
+    const part = subject.endsWith("-key") ? "key" : "value";
+    if (!this.#isWriter) return coderOfHandle(handle, part);
+    return registeredCoder(handle, part, this.#registry, (registered, { message = "" }) => this.#usable(registered, { message }));
+  }
+
+  /** Undefined for a schema that this client cannot write by. */
+  #usable(found: Registered, choices: Partial<Source>): Promise<Coder | undefined> {
+    return this.#coder(found, choices).catch((error: unknown) => {
+      if (!(error instanceof Unusable || error instanceof Unreadable)) throw error;
+      return undefined;
+    });
+  }
+
+  async #coder(found: Registered, choices: Partial<Source> = {}): Promise<Coder> {
     this.#languages.set(found.id, found.schemaType ?? "AVRO");
     const shared = new Map<string, string>();
     const added = new Set<string>();
@@ -287,10 +347,8 @@ export class Codec {
       }
     };
     try {
-      const header = Buffer.alloc(HEADER);
-      header.writeUInt32BE(found.id, 1);
       await add(found);
-      return await coderOf({ ...found, header, shared, isChosen, isLogical: this.isLogical });
+      return await coderOf({ ...found, header: headerOf(found.id), shared, isLogical: this.isLogical, isExact: this.#handle !== undefined, ...choices });
     } catch (error) {
       if (error instanceof RegistryError) throw error;
       const reason = `schema ${found.id} cannot be used: ${String(error)}`;
@@ -302,18 +360,6 @@ export class Codec {
 /** The id of the schema that bytes name; 0 for bytes in another format. */
 export function idOf(bytes: Buffer | null): number {
   return bytes && bytes.length >= HEADER && bytes[0] === 0 ? bytes.readUInt32BE(1) : 0;
-}
-
-/** A key of a stream that has no schema for keys. */
-function plainKey(key: unknown): Buffer | null {
-  if (key === undefined || key === null) return null;
-  if (types.isUint8Array(key)) return Buffer.from(key);
-  const name = String(key);
-  const bytes = Buffer.from(name);
-  // All objects without a text of their own would be one key, and so would texts that differ in half a surrogate pair.
-  const hasNoText = typeof key === "object" && name.startsWith("[object ");
-  if (!hasNoText && bytes.toString() === name) return bytes;
-  throw new InvalidMessage(`the key is ${text(key)}, and takes text or a Buffer: the stream has no schema for keys`);
 }
 
 function refuse(error: unknown): never {

@@ -10,6 +10,7 @@ import { authorities } from "./login/authorities";
 import { RegistryError, SettingsError } from "./errors";
 import type { Bearer, BearerSettings } from "./login/oauthSettings";
 import { parsed, refusalAdvice } from "./login/tokens";
+import type { SchemaDefinition } from "./streamHandle";
 
 const ANSWER_MS = 5_000;
 const INVALID_SCHEMA = 42201;
@@ -20,6 +21,8 @@ const LONGEST_WAIT_MS = 60_000;
 /** The first wait where the registry names none; it doubles each time. */
 const FIRST_WAIT_MS = 250;
 const OUT_OF_ORDER = new Set([502, 503, 504]);
+/** What a registry answers to a login that it refuses. */
+export const DENIED = new Set([401, 403]);
 
 /** As `messaging client-config --for nodejs` prints it. */
 export interface RegistrySettings extends BearerSettings {
@@ -39,6 +42,12 @@ export interface Registered {
   schema: string;
   schemaType?: string;
   references?: { name: string; subject: string; version: number }[];
+}
+
+/** What a codec asks of a registry. */
+export interface Schemas extends Pick<Registry, "byId" | "version" | "versions" | "referenced"> {
+  /** Only the test kit's has this: it gives an id to the schema of any handle. */
+  idOf?(schema: SchemaDefinition): number;
 }
 
 interface Answer {
@@ -82,23 +91,27 @@ export class Registry {
     return this.#ask(`/subjects/${encodeURIComponent(subject)}/versions/${version}`);
   }
 
+  /** The numbers of a subject's versions that are not deleted. */
+  async versions(subject: string): Promise<number[]> {
+    const path = `/subjects/${encodeURIComponent(subject)}/versions`;
+    const answer = await this.#getAuthorized(path);
+    if (isAbsent(answer)) return [];
+    if (answer.status !== 200 || !/^\s*\[[\d\s,]*\]\s*$/.test(answer.text)) throw unexpected(answer, path);
+    return (answer.text.match(/\d+/g) ?? []).map(Number);
+  }
+
   /** A version that a schema refers to. It may be marked as deleted, and messages still need it. */
   referenced(subject: string, version: number): Promise<Registered | undefined> {
     return this.#ask(`/subjects/${encodeURIComponent(subject)}/versions/${version}?deleted=true`);
   }
 
   async #ask(path: string, known: { id?: number } = {}, query = ""): Promise<Registered | undefined> {
-    const { url, status, text } = await this.#getAuthorized(path + query);
-    const said = parsed(text);
-    const code = typeof said["error_code"] === "number" ? said["error_code"] : undefined;
-    // A 404 without such a code comes from something else, a proxy say.
-    if (status === 404 && code !== undefined && code >= 40400 && code < 40500) return undefined;
+    const answer = await this.#getAuthorized(path + query);
+    if (isAbsent(answer)) return undefined;
     // The registry cannot compile a schema whose reference is gone, and waiting would not change that.
-    if (query && code === INVALID_SCHEMA) return undefined;
-    const found: Record<string, unknown> = { ...known, ...said };
-    if (status !== 200 || typeof found["schema"] !== "string" || typeof found["id"] !== "number") {
-      throw new RegistryError(`${url} answers ${path} with ${status}: ${text.slice(0, 300)}`, code, status);
-    }
+    if (query && codeOf(answer) === INVALID_SCHEMA) return undefined;
+    const found: Record<string, unknown> = { ...known, ...parsed(answer.text) };
+    if (answer.status !== 200 || typeof found["schema"] !== "string" || typeof found["id"] !== "number") throw unexpected(answer, path);
     // Confluent's registry returns the source of Protobuf, unless it is asked for the descriptor.
     const isSource = found["schemaType"] === "PROTOBUF" && found["schema"].includes(" ");
     if (isSource && !query) return (await this.#ask(path, known, `${path.includes("?") ? "&" : "?"}format=serialized`)) ?? (found as unknown as Registered);
@@ -177,6 +190,22 @@ export class Registry {
       }).on("error", reject);
     });
   }
+}
+
+/** The registry's own code of an error. */
+function codeOf({ status, text }: Answer): number | undefined {
+  const code = status === 200 ? undefined : parsed(text)["error_code"];
+  return typeof code === "number" ? code : undefined;
+}
+
+/** A 404 without such a code comes from something else, a proxy say. */
+function isAbsent(answer: Answer): boolean {
+  const code = codeOf(answer) ?? 0;
+  return answer.status === 404 && code >= 40400 && code < 40500;
+}
+
+function unexpected(answer: Answer, path: string): RegistryError {
+  return new RegistryError(`${answer.url} answers ${path} with ${answer.status}: ${answer.text.slice(0, 300)}`, codeOf(answer), answer.status);
 }
 
 /** How long a Retry-After header says to wait, as seconds or as a date; 0 if it says nothing. */

@@ -50,6 +50,11 @@ export class StreamHandle<Value = any, Key = any, Input = Value> {
     this.version = definition.version;
   }
 
+  /** Handles for the stream's dead letter queues, which are read with the stream's schemas. */
+  get queues(): StreamHandle<Value, Key, Input>[] {
+    return (this.definition.queues ?? []).map((name) => new StreamHandle({ ...this.definition, name, queues: [] }));
+  }
+
   toString(): string {
     return this.name;
   }

@@ -20,6 +20,7 @@ const DEEPEST_GETTER = 4;
 
 type RecordClass = new (...fields: unknown[]) => object;
 const classes = new WeakMap<RecordType, RecordClass>();
+const copiesOfInstances = new WeakSet<object>();
 
 /** A value of a union with the name of its branch as the only property. */
 export class Branch {
@@ -66,6 +67,11 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return !(Symbol.iterator in value || types.isDate(value) || types.isPromise(value) || types.isAnyArrayBuffer(value));
 }
 
+/** Whether an object is an instance of a class, or the snapshot of one. */
+export function isInstance(value: object): boolean {
+  return Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) !== null || copiesOfInstances.has(value);
+}
+
 /** A field of an object, which may be a getter of its class. What all objects inherit is no field. */
 export function fieldOf(object: Record<string, unknown>, name: string): unknown {
   const value = object[name];
@@ -84,6 +90,7 @@ export function snapshot(value: unknown, copies = new Map<unknown, unknown>(), g
   if (!isObject(value) || getters > DEEPEST_GETTER) return value;
   const copy: object = value instanceof Branch ? Object.create(Branch.prototype) : {};
   copies.set(value, copy);
+  if (isInstance(value)) copiesOfInstances.add(copy);
   for (const name of Object.keys(value)) setOwn(copy, name, copied(value[name]));
   // What its class has, and what it does not list, may be fields as well.
   for (let owner = value; Object.getPrototypeOf(owner ?? Object.prototype); owner = Object.getPrototypeOf(owner)) {

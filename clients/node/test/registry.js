@@ -31,7 +31,7 @@ exports.registry = async () => {
     const place = request.url.split("/");
     const id = place[1] === "schemas" ? Number(place[3]) : made.subjects[place[2]];
     const found = made.schemas[id]
-      ? [200, JSON.stringify({ id, version: 1, schema: made.schemas[id] })]
+      ? [200, JSON.stringify(place.at(-1) === "versions" ? [1] : { id, version: 1, schema: made.schemas[id] })]
       : [404, JSON.stringify({ error_code: 40403, message: `no ${request.url}` })];
     const [status, body, headers] = made.first.shift() ?? made.instead ?? found;
     response.writeHead(status, headers).end(body);

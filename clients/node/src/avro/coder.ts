@@ -4,7 +4,8 @@ import { Input } from "./binary";
 import { Decoders } from "./decoder";
 import { encode } from "./encoder";
 import { InvalidMessage } from "../errors";
-import { type Coder, HEADER, type Source } from "../language";
+import { fingerprint } from "./fingerprint";
+import { type Coder, type Dropped, failureOf, HEADER, type Source } from "../language";
 import { parse, type Type } from "./schema";
 import { fieldOf, isObject } from "../values";
 
@@ -15,16 +16,18 @@ export function coder(source: Source): Coder {
 class AvroCoder implements Coder {
   readonly id: number;
   readonly #type: Type;
+  readonly #texts: string[];
   readonly #header: Buffer;
   readonly #decoders: Decoders;
 
-  constructor({ id, header, schema, shared, isLogical }: Source) {
+  constructor({ id, header, schema, shared, isLogical, isExact }: Source) {
     const named = new Map<string, Type>();
     for (const other of shared.values()) parse(other, named);
     this.id = id;
     this.#type = parse(schema, named);
+    this.#texts = [schema, ...shared.values()];
     this.#header = header;
-    this.#decoders = new Decoders(isLogical);
+    this.#decoders = new Decoders(isLogical, isExact);
   }
 
   read(bytes: Buffer, reader: this): unknown {
@@ -34,8 +37,16 @@ class AvroCoder implements Coder {
     return value;
   }
 
-  write(value: unknown): Buffer {
-    return encode(this.#type, value, this.#header);
+  write(value: unknown, dropped?: Dropped): Buffer {
+    return encode(this.#type, value, this.#header, "message", dropped);
+  }
+
+  unreadableBy(reader: this, bytes: Buffer): string {
+    return failureOf(() => this.read(bytes, reader));
+  }
+
+  fingerprint(): string {
+    return fingerprint(this.#type, this.#texts);
   }
 
   writeKey(key: unknown, value: unknown): Buffer {

@@ -32,8 +32,11 @@ const PROMOTIONS: Record<string, Record<string, Decode>> = {
 export class Decoders {
   readonly #known = new WeakMap<Type, Map<Type, Decode>>();
 
-  /** With `isLogical`, decimals are text, and dates and times are Dates. */
-  constructor(private readonly isLogical: boolean) {}
+  /** With `isLogical`, decimals are text, and dates and times are Dates. Unless `isExact`, records keep the fields that only the writer has. */
+  constructor(
+    private readonly isLogical: boolean,
+    private readonly isExact = false,
+  ) {}
 
   of(writer: Type, reader: Type): Decode {
     const known = this.#known.get(writer) ?? new Map<Type, Decode>();
@@ -56,7 +59,7 @@ export class Decoders {
     if (!closeness(writer, reader)) return mismatch(writer, reader);
     switch (writer.kind) {
       case "record":
-        return this.#record(writer, reader as RecordType);
+        return this.#record(writer, this.isExact ? (reader as RecordType) : withWritten(reader as RecordType, writer));
       case "enum":
         return symbols(writer, reader as Enum);
       case "fixed":
@@ -110,6 +113,13 @@ export class Decoders {
       };`;
     return new Function("Record", "steps", source)(classOf(reader), steps) as Decode;
   }
+}
+
+/** The reader's record, followed by the fields whose names only the writer has. */
+function withWritten(reader: RecordType, writer: RecordType): RecordType {
+  const names = new Set(reader.fields.map(({ name }) => name));
+  const more = writer.fields.filter(({ name }) => !names.has(name));
+  return more.length ? { ...reader, fields: [...reader.fields, ...more] } : reader;
 }
 
 /** How well two types match without promotion: by full name best, then by alias, then by name; 0 if not at all. */

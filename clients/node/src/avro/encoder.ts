@@ -3,7 +3,9 @@
 import { types } from "node:util";
 
 import { Output } from "./binary";
+import { noteDropped } from "../dropped";
 import { InvalidMessage } from "../errors";
+import { type Dropped, UnknownMember } from "../language";
 import { storedDecimal, storedTime } from "./logical";
 import { type Field, Fraction, logicalOf, nameOf, type RecordType, type Type, type Union } from "./schema";
 import { Branch, fieldOf, isObject, isWrapped, text } from "../values";
@@ -24,6 +26,9 @@ class Writing extends Output {
   leeway = ROUNDED;
   /** Whether a branch of a union is being tried, where the first fault is enough. */
   isTrial = false;
+  hasMetUnknown = false;
+  /** The unknown members so far, if they may be left out. */
+  dropped: [owner: object, name: string][] | undefined;
 }
 
 type Encode = (out: Writing, value: unknown) => void;
@@ -48,16 +53,18 @@ const encoders = new WeakMap<Type, Encode>();
 const defaults = new WeakMap<Field, Buffer | undefined>();
 
 /** A value as Avro data behind a header. Throws InvalidMessage with all that does not fit; `what` names the value. */
-export function encode(type: Type, value: unknown, header: Buffer, what: "message" | "key" = "message"): Buffer {
+export function encode(type: Type, value: unknown, header: Buffer, what: "message" | "key" = "message", dropped?: Dropped): Buffer {
   const out = new Writing();
+  out.dropped = dropped && [];
   out.fixed(header);
   try {
     encoderOf(type)(out, value);
   } catch (error) {
     if (error instanceof RangeError) throw new InvalidMessage(`the ${what} is nested too deeply, or contains itself`);
     const place = (path: string[]): string => (path.length ? (what === "key" ? "the key: " : "") + path.join(".") : `the ${what}`);
-    throw new InvalidMessage(Misfit.at(undefined, error).faults.map(({ path, problem }) => `${place(path)} ${problem()}`).join("; "));
+    throw new (out.hasMetUnknown && what === "message" ? UnknownMember : InvalidMessage)(Misfit.at(undefined, error).faults.map(({ path, problem }) => `${place(path)} ${problem()}`).join("; "));
   }
+  if (dropped) for (const [owner, name] of out.dropped ?? []) noteDropped(dropped, owner, name);
   return out.bytes;
 }
 
@@ -236,7 +243,10 @@ function recordEncoder(type: RecordType): Encode {
     const faults: Misfit["faults"] = [];
     for (const name of Object.keys(value)) {
       if (names.has(name) || value[name] === undefined) continue;
-      faults.push({ path: [], problem: () => `has no field ${name}. There are: ${[...names].join(", ")}` });
+      out.hasMetUnknown = true;
+      // In a union, a branch that has all members comes first.
+      if (out.dropped && out.leeway >= ROUNDED) out.dropped.push([value, name]);
+      else faults.push({ path: [], problem: () => `has no field ${name}. There are: ${[...names].join(", ")}` });
     }
     for (const part of parts) {
       if (faults.length && out.isTrial) break;
@@ -295,7 +305,7 @@ function unionEncoder(type: Union): Encode {
 
 /** Writes a value if it fits, and says whether it did. */
 function tried(encodeValue: Encode, out: Writing, value: unknown, leeway: number): boolean {
-  const before = { at: out.at, leeway: out.leeway, isTrial: out.isTrial };
+  const before = { at: out.at, leeway: out.leeway, isTrial: out.isTrial, dropped: out.dropped?.length };
   out.leeway = leeway;
   out.isTrial = true;
   try {
@@ -304,6 +314,7 @@ function tried(encodeValue: Encode, out: Writing, value: unknown, leeway: number
   } catch (error) {
     if (!(error instanceof Misfit)) throw error;
     out.at = before.at;
+    out.dropped?.splice(before.dropped ?? 0);
     return false;
   } finally {
     out.leeway = before.leeway;

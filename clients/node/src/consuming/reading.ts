@@ -2,8 +2,9 @@
 
 import { isUtf8 } from "node:buffer";
 
-import { type Codec, idOf } from "../codec";
+import { Codec, idOf } from "../codec";
 import { Fatal, SettingsError, Unreadable } from "../errors";
+import { streamOf } from "../letters";
 import { handleOf, type Stream } from "../streamHandle";
 
 /** Reads the parts of a record, once `fetch` has its schemas. */
@@ -52,6 +53,8 @@ export class Reading implements Decoder {
   /** Topics that have no dead letter queue: only these may be plain. */
   readonly withoutQueues = new Set<string>();
   readonly #decoders = new Map<string, Decoder>();
+  /** By stream, also for the handle of a dead letter queue. */
+  readonly #ofHandles = new Map<string, Decoder>();
 
   /** Those of `streams` that are handles are read with their own schemas. */
   constructor(
@@ -60,12 +63,23 @@ export class Reading implements Decoder {
     streams: readonly Stream[] = [],
   ) {
     for (const handle of streams.flatMap((stream) => handleOf(stream) ?? [])) {
-      if (!handle.definition.value) this.#decoders.set(handle.name, BYTES);
+      if (isPlain && handle.definition.value) {
+        throw new SettingsError(`plain: true gives bytes, but the handle of ${handle.name} has a schema: remove the option, or pass the stream's name`);
+      }
+      const decoder = handle.definition.value ? codec.readerOf(handle) : BYTES;
+      this.#decoders.set(handle.name, decoder);
+      this.#ofHandles.set(streamOf(handle.name), decoder);
     }
   }
 
   /** Whether it is a stream, and has no schema for values. */
   async lacksSchema(stream: string): Promise<boolean> {
+    const ofHandle = this.#ofHandles.get(stream);
+    if (ofHandle) {
+      // A missing package or a refused login must end the consumer now, and not at its first message.
+      if (ofHandle instanceof Codec) await ofHandle.newest(`${stream}-value`).then(() => ofHandle.checkLogin(`${stream}-value`));
+      return false;
+    }
     return (await this.#choose(stream)) === this.codec && !(await this.codec.newest(`${stream}-value`));
   }
 

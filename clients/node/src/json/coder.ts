@@ -5,10 +5,11 @@ import { isUtf8 } from "node:buffer";
 import type { ValidateFunction } from "ajv";
 
 import { InvalidMessage } from "../errors";
-import { compiled, passes } from "./validation";
+import { Inspector, type Members, placeOf, put } from "./members";
+import { compiled, normalForm, passes } from "./validation";
 import { type Dialect, DIALECTS, exact, judged, LARGE, MAY_BE_LARGE, withWholeCharacters } from "./values";
-import { type Coder, HEADER, Mismatch, type Source } from "../language";
-import { isObject, text } from "../values";
+import { type Coder, failureOf, HEADER, Mismatch, type Source, UnknownMember } from "../language";
+import { isInstance, isObject, text } from "../values";
 
 const DEEPEST = 100;
 /** Python parses no longer whole number. */
@@ -27,6 +28,10 @@ class JsonCoder implements Coder {
   #explain: ValidateFunction | undefined;
   /** By dialect, and by whether they take properties that the schema does not know: a newer version may have added them. */
   readonly #forReading = new Map<string, ValidateFunction>();
+  #inspector: Inspector | undefined;
+  #fingerprint: string | undefined;
+  /** Whether each reader has the same schema, which spares it a second validation. */
+  readonly #isSame = new Map<JsonCoder, boolean>([[this, true]]);
 
   constructor(private readonly source: Source) {
     this.id = source.id;
@@ -42,22 +47,65 @@ class JsonCoder implements Coder {
     if (!passes(this.#validate, holder) && !this.#takes(json, value, [false])) {
       throw new InvalidMessage(`it breaks its schema ${this.id}: ${this.#faults(holder)}`);
     }
-    if (reader !== this && !passes(reader.#validate, holder) && !reader.#takes(json, value, [true, false])) {
-      throw new Mismatch(faults(reader.#validator("current", true)));
-    }
-    return MAY_BE_LARGE.test(json) ? exact(json) : value;
+    if (!this.#isSame.has(reader)) this.#isSame.set(reader, this.fingerprint() === reader.fingerprint());
+    const fits = this.#isSame.get(reader) || passes(reader.#validate, holder);
+    if (!fits && !reader.#takes(json, value, [true, false])) throw new Mismatch(faults(reader.#validator("current", true)));
+    const whole = MAY_BE_LARGE.test(json) ? exact(json) : value;
+    if (!fits && reader.source.isExact) for (const pointer of reader.#inspect(holder).unknown) put(whole, pointer, undefined);
+    return whole;
+  }
+
+  /** An object that this version leaves open must not let a misspelt name in. */
+  unreadableBy(reader: this, bytes: Buffer): string {
+    const json = bytes.toString("utf8", HEADER);
+    const holder = judged(json, parsed(json), "current");
+    const { declared } = this.#inspect(holder);
+    const undeclared = reader.#inspect(holder).unknown.filter((pointer) => !declared.has(pointer));
+    return undeclared.length ? `neither declares ${undeclared.map(dotted).join(", ")}` : failureOf(() => this.read(bytes, reader));
+  }
+
+  fingerprint(): string {
+    const { schema, shared } = this.source;
+    return (this.#fingerprint ??= JSON.stringify([normalForm(schema), [...shared].map(([name, json]) => `${name} ${normalForm(json)}`).sort()]));
   }
 
   write(value: unknown): Buffer {
     try {
-      const json = JSON.stringify(value, writable).replace(WRITTEN_LARGE, "$1");
+      let json = jsonOf(value);
       if (withWholeCharacters(json) !== json) throw new Error("a text has half of a character, which UTF-8 cannot hold");
       const holder = judged(json, parsed(json), "current");
-      if (!passes(this.#validate, holder)) throw new InvalidMessage(this.#faults(holder));
+      if (!passes(this.#validate, holder)) json = this.#withoutNulls(value, json, holder);
       return Buffer.concat([this.source.header, Buffer.from(json)]);
     } catch (error) {
       throw error instanceof InvalidMessage ? error : new InvalidMessage(`the message is not valid JSON: ${(error as Error).message}`);
     }
+  }
+
+  /**
+   * Leaves out the null fields of a class's instances where the property is optional and allows no null, as Python does
+   * with None. Throws if the value is invalid even then.
+   */
+  #withoutNulls(given: unknown, json: string, holder: [unknown]): string {
+    const { named, unknown, faulty } = this.#inspect(holder);
+    const nulls = [...faulty.intersection(named)].filter((pointer) => {
+      const [owner, name] = placeOf(given, pointer);
+      return owner?.[name] === null && isInstance(owner);
+    });
+    const without = (pointers: string[]): string | undefined => {
+      const value = exact(json);
+      for (const pointer of pointers) put(value, pointer, undefined);
+      const shorter = jsonOf(value);
+      return passes(this.#validate, judged(shorter, parsed(shorter), "current")) ? shorter : undefined;
+    };
+    if (!nulls.length || !without(nulls)) throw new (unknown.length ? UnknownMember : InvalidMessage)(this.#faults(holder));
+    // A branch that the value does not take may have refused a null that its own allows.
+    const isNeeded = (pointer: string): boolean => !without(nulls.filter((other) => other !== pointer));
+    const hasBranches = faulty.size > nulls.length;
+    return (hasBranches && without(nulls.filter(isNeeded))) || without(nulls)!;
+  }
+
+  #inspect(holder: [unknown]): Members {
+    return (this.#inspector ??= new Inspector(this.source)).inspect(holder);
   }
 
   #takes(json: string, value: unknown, areOpen: boolean[]): boolean {
@@ -81,6 +129,14 @@ class JsonCoder implements Coder {
   }
 }
 
+function jsonOf(value: unknown): string {
+  return JSON.stringify(value, writable).replace(WRITTEN_LARGE, "$1");
+}
+
+function dotted(pointer: string): string {
+  return pointer.slice(1).replaceAll("/", ".");
+}
+
 function parsed(json: string): unknown {
   const value: unknown = JSON.parse(json);
   if (json.length > 2 * DEEPEST && isDeeper(value, DEEPEST)) throw new Error(`it is nested more than ${DEEPEST} deep`);
@@ -90,7 +146,7 @@ function parsed(json: string): unknown {
 function faults({ errors }: ValidateFunction): string {
   const sentences = (errors ?? []).slice(0, 20).map(({ instancePath, message, params }) => {
     const detail: unknown = params["additionalProperty"];
-    return `${instancePath.slice(1).replaceAll("/", ".") || "the message"} ${message}${detail ? `: ${text(detail)}` : ""}`;
+    return `${dotted(instancePath) || "the message"} ${message}${detail ? `: ${text(detail)}` : ""}`;
   });
   return sentences.join("; ");
 }

@@ -1,12 +1,12 @@
 /** Builds validators that give the same verdicts as those of the Python client (`validation.py`). */
 
-import Ajv, { type Options, type ValidateFunction } from "ajv";
+import Ajv, { type FuncKeywordDefinition, type Options, type ValidateFunction } from "ajv";
 import Ajv2019 from "ajv/dist/2019";
 import Ajv2020 from "ajv/dist/2020";
 
 import { keywords } from "./keywords";
 import { regExp } from "./patterns";
-import { type Dialect, judged } from "./values";
+import { canonical, type Dialect, judged } from "./values";
 import type { Source } from "../language";
 import { isObject } from "../values";
 
@@ -17,6 +17,8 @@ type Part = [Schema, string[]];
 const OPTIONS: Options = { strict: false, logger: false, validateFormats: false, validateSchema: false, ownProperties: true };
 /** In a registered schema: the keywords that a registry could not load. */
 const FOR_CLIENTS = "x-client-keywords";
+/** The keyword that `noting` defines. Each part that declares properties gets it. */
+export const NOTED = "x-noted-members";
 const BY_NAME = ["properties", "patternProperties", "dependencies", "definitions", "$defs", "dependentSchemas"];
 const NESTING = [
   ...["allOf", "anyOf", "oneOf", "not", "if", "then", "else", "items", "additionalItems", "contains", "additionalProperties", "propertyNames"],
@@ -25,8 +27,14 @@ const NESTING = [
 const AFTER_DRAFT_4 = ["const", "contains", "propertyNames", "if", "then", "else", "contentEncoding", "contentMediaType"];
 const PROTO = "__proto__";
 
+interface Choices {
+  isOpen?: boolean;
+  allErrors?: boolean;
+  noting?: FuncKeywordDefinition;
+}
+
 /** Nothing is fetched: references go by the names of files. With `isOpen`, it takes properties that the schema does not know. */
-export function compiled({ schema, shared }: Source, dialect: Dialect, { isOpen = false, allErrors = false } = {}): ValidateFunction {
+export function compiled({ schema, shared }: Source, dialect: Dialect, { isOpen = false, allErrors = false, noting }: Choices = {}): ValidateFunction {
   const draft = draftOf(JSON.parse(schema));
   const isLater = draft.includes("/draft/20");
   const code = { regExp: Object.assign((pattern: string) => regExp(pattern, dialect), { code: "regExp" }), process: eager };
@@ -34,6 +42,7 @@ export function compiled({ schema, shared }: Source, dialect: Dialect, { isOpen 
   const ajv = new Validator({ ...OPTIONS, allErrors, code, ignoreKeywordsWithRef: !isLater });
   ajv.removeKeyword("id");
   for (const definition of keywords(dialect)) ajv.removeKeyword(String(definition.keyword)).addKeyword(definition);
+  if (noting) ajv.addKeyword(noting);
 
   function prepared(json: string): Schema {
     const [document] = judged(json, JSON.parse(json), dialect);
@@ -47,6 +56,7 @@ export function compiled({ schema, shared }: Source, dialect: Dialect, { isOpen 
       // Ajv skips a part that has nothing but $ref, and then resolves the target's own references in the wrong file.
       if ("$ref" in node) node["$comment"] ??= "";
       prepare(node, dialect);
+      if (noting && (node["properties"] || node["patternProperties"] || isObject(node["additionalProperties"]))) node[NOTED] = true;
     }
     return document as Schema;
   }
@@ -82,6 +92,13 @@ export function partsOf(document: unknown): Part[] {
     }
   }
   return parts;
+}
+
+/** The same for two spellings of a schema, also if an earlier release has registered one with all keywords in their places. */
+export function normalForm(json: string): string {
+  const holder = judged(json, JSON.parse(json), "current");
+  for (const [node] of partsOf(holder[0])) delete node[FOR_CLIENTS];
+  return canonical(holder[0], holder, 0);
 }
 
 /** Turns each reference to an `$id`, as TypeBox writes it, into a pointer to the nearest part with that id. */

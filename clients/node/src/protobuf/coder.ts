@@ -5,20 +5,22 @@ import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import * as wkt from "@bufbuild/protobuf/wkt";
 
 import { InvalidMessage } from "../errors";
-import { type Coder, HEADER, Mismatch, OnlySource, type Source } from "../language";
+import { type Coder, type Dropped, failureOf, HEADER, Mismatch, OnlySource, type Source, UnknownMember } from "../language";
 import { BUILT_IN } from "./builtIn";
 import { complete } from "./descriptors";
-import { checkGenerated, messageOf, type Read, readerOf } from "./values";
+import { checkGenerated, messageOf, type Read, readerOf, UnknownField } from "./values";
+import { addWritten, conflict, hasMore, outline } from "./versions";
 
 const BASE64 = /^[A-Za-z0-9+/]+={0,2}$/;
 /** Comments, strings, the package, the names of messages, and braces. */
 const TOKEN = /\/\/.*|\/\*[^]*?\*\/|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\bpackage\s+([\w.]+)\s*;|\bmessage\s+(\w+)\s*(?=\{)|[{}]/g;
 const WELL_KNOWN = Object.entries(wkt).flatMap(([name, file]) => (name.startsWith("file_") ? [(file as DescFile).proto] : []));
 
-export async function coder(source: Source): Promise<Coder> {
+/** Waits only if it must ask which of several messages is the stream's. */
+export function coder(source: Source): Coder | Promise<Coder> {
   if (![source.schema, ...source.shared.values()].every((schema) => BASE64.test(schema))) {
     const cure = "Declare the stream in the catalogue, or run `messaging schema register`";
-    if (source.isChosen) throw new OnlySource(`the registry has schema ${source.id} only as Protobuf source. ${cure}`);
+    if (source.isChosen || source.message !== undefined) throw new OnlySource(`the registry has schema ${source.id} only as Protobuf source. ${cure}`);
     return new ProtobufCoder(source, BASE64.test(source.schema) ? namesOf(described(source.schema, "")) : namesIn(source.schema));
   }
   const files = new Map(WELL_KNOWN.map((file) => [file.name, file]));
@@ -34,11 +36,15 @@ export async function coder(source: Source): Promise<Coder> {
   };
   add(main);
   const file = createFileRegistry(create(wkt.FileDescriptorSetSchema, { file: [...ordered] })).getFile(main.name)!;
-  let index = 0;
-  for (const [other, { typeName }] of file.messages.entries()) {
-    if (other && !index && (await source.isChosen?.(typeName))) index = other;
-  }
-  return new ProtobufCoder(source, namesOf(main), file, index);
+  const names = namesOf(main);
+  if (source.isChosen) return chosen(names, source.isChosen).then((index) => new ProtobufCoder(source, names, file, index));
+  if (source.message && !names.includes(source.message)) throw new Error(`it has no message ${source.message}`);
+  return new ProtobufCoder(source, names, file, source.message ? names.indexOf(source.message) : 0);
+}
+
+async function chosen(names: string[], isChosen: (message: string) => Promise<boolean>): Promise<number> {
+  for (const [index, name] of names.entries()) if (index && (await isChosen(name))) return index;
+  return 0;
 }
 
 class ProtobufCoder implements Coder {
@@ -46,17 +52,26 @@ class ProtobufCoder implements Coder {
   readonly #prefix: Buffer;
   readonly #readers = new Map<DescMessage, Read>();
   readonly #isLogical: boolean;
+  readonly #isExact: boolean;
+  /** For each reader's message: this file's, if it has fields that the reader lacks. */
+  readonly #fuller = new Map<DescMessage, DescMessage | undefined>();
+  readonly #conflicts = new Map<ProtobufCoder, string>();
 
   /** Without a file, it only tells a reader which message the bytes are. */
   constructor(
-    { id, header, isLogical }: Source,
+    { id, header, isLogical, isExact = false }: Source,
     private readonly names: string[],
     private readonly file?: DescFile,
     private readonly index = 0,
   ) {
     this.id = id;
     this.#isLogical = isLogical;
+    this.#isExact = isExact;
     this.#prefix = Buffer.concat([header, index ? new BinaryWriter().sint32(1).sint32(index).finish() : Buffer.of(0)]);
+  }
+
+  get message(): string | undefined {
+    return this.names[this.index];
   }
 
   /** Fields are found by their numbers, so the reader's schema decodes the bytes itself. */
@@ -64,7 +79,30 @@ class ProtobufCoder implements Coder {
     const [name, data] = this.#find(bytes);
     const type = reader.file?.messages[reader.index];
     if (type?.typeName !== name) throw new Mismatch(`it is the message ${name}`);
-    return (reader.#readers.get(type) ?? readerOf(type, reader.#readers, this.#isLogical))(fromBinary(type, data, { readUnknownFields: false }));
+    const value = reader.#decoded(type, data);
+    const written = reader.id === this.id || this.#isExact ? undefined : this.#fullerThan(type);
+    if (written) addWritten(type, written, value, this.#decoded(written, data));
+    return value;
+  }
+
+  #decoded(type: DescMessage, data: Buffer): Record<string, unknown> {
+    const read = this.#readers.get(type) ?? readerOf(type, this.#readers, this.#isLogical);
+    return read(fromBinary(type, data, { readUnknownFields: false })) as Record<string, unknown>;
+  }
+
+  #fullerThan(type: DescMessage): DescMessage | undefined {
+    if (!this.#fuller.has(type)) this.#fuller.set(type, this.file?.messages.find((own) => own.typeName === type.typeName && hasMore(type, own)));
+    return this.#fuller.get(type);
+  }
+
+  /** Nothing in the bytes would show that a number has got another meaning. */
+  unreadableBy(reader: this, bytes: Buffer): string {
+    if (!this.#conflicts.has(reader)) this.#conflicts.set(reader, conflict(reader.file!.messages[reader.index]!, this.file!.messages[this.index]!));
+    return this.#conflicts.get(reader) || failureOf(() => this.read(bytes, reader));
+  }
+
+  fingerprint(): string {
+    return JSON.stringify([this.index, outline(this.file!.messages[this.index]!)]);
   }
 
   readAs(bytes: Buffer, generated: unknown): unknown {
@@ -74,19 +112,19 @@ class ProtobufCoder implements Coder {
     return fromBinary(type, data);
   }
 
-  write(value: unknown): Buffer {
+  write(value: unknown, dropped?: Dropped): Buffer {
     const type = this.file!.messages[this.index];
     try {
       if (!type) throw new Error(`schema ${this.id} has no message`);
       if (isMessage(value)) checkGenerated(type, value);
-      return Buffer.concat([this.#prefix, toBinary(type, isMessage(value) ? value : messageOf(type, value))]);
+      return Buffer.concat([this.#prefix, toBinary(type, isMessage(value) ? value : messageOf(type, value, dropped))]);
     } catch (error) {
-      throw new InvalidMessage((error as Error).message);
+      throw new (error instanceof UnknownField ? UnknownMember : InvalidMessage)((error as Error).message);
     }
   }
 
-  members(value: unknown): unknown {
-    return this.read(this.write(value), this);
+  members(bytes: Buffer): unknown {
+    return this.read(bytes, this);
   }
 
   /** The name of the message in the bytes, and its data. */

@@ -7,10 +7,15 @@ import { reflect } from "@bufbuild/protobuf/reflect";
 import { FeatureSet_FieldPresence as Presence, isWrapperDesc, type Timestamp } from "@bufbuild/protobuf/wkt";
 
 import { whole } from "../avro/binary";
+import { noteDropped } from "../dropped";
+import type { Dropped } from "../language";
 import { jsonOf } from "./wellKnown";
 import { isObject, setOwn, text } from "../values";
 
 export type Read = (value: any) => unknown;
+
+/** The value has a member that the message lacks. */
+export class UnknownField extends Error {}
 
 const TIMESTAMP = "google.protobuf.Timestamp";
 const ANY = "google.protobuf.Any";
@@ -64,9 +69,10 @@ function scalarReader(type: ScalarType): Read {
   return LONG.has(type) ? (number) => whole(BigInt(number)) : type === ScalarType.BYTES ? (bytes) => Buffer.from(bytes) : same;
 }
 
-/** The message for a plain object. The error names each field that does not fit. */
-export function messageOf(type: DescMessage, value: unknown): Message {
+/** The message for a plain object. The error names each field that does not fit. With `dropped`, unknown members are noted there instead. */
+export function messageOf(type: DescMessage, value: unknown, dropped?: Dropped): Message {
   const faults: string[] = [];
+  let hasUnknown = false;
 
   /** Runs a step that the library or `itemOf` may refuse. */
   function attempt(path: string, given: unknown, step: () => void): void {
@@ -91,7 +97,11 @@ export function messageOf(type: DescMessage, value: unknown): Message {
     for (const [name, part] of Object.entries(members)) {
       const field = type.fields.find((each) => each.name === name) ?? type.fields.find(({ jsonName }) => jsonName === name);
       const inner = path ? `${path}.${name}` : name;
-      if (!field) faults.push(`there is no field ${inner}`);
+      if (!field && part !== undefined) {
+        hasUnknown = true;
+        if (dropped) noteDropped(dropped, members, name);
+        else faults.push(`there is no field ${inner}`);
+      }
       if (!field || part === null || part === undefined) continue;
       if (name !== field.name && Object.hasOwn(members, field.name) && (members[field.name] ?? null) !== null) {
         faults.push(`${inner} and ${field.name} exclude each other: give one`);
@@ -118,7 +128,7 @@ export function messageOf(type: DescMessage, value: unknown): Message {
 
   let message: Message | undefined;
   attempt("", value, () => (message = filled(type, value, "", 0)));
-  if (faults.length) throw new Error(faults.slice(0, 20).join("; "));
+  if (faults.length) throw new (hasUnknown ? UnknownField : Error)(faults.slice(0, 20).join("; "));
   return message!;
 }
 
@@ -154,7 +164,7 @@ export function checkGenerated(type: DescMessage, message: Message): void {
   for (const [name, part] of Object.entries(message as Record<string, any>)) {
     const member = type.members.find(({ localName }) => localName === name);
     const [field, value] = member?.kind === "oneof" ? [member.fields.find(({ localName }) => localName === part.case), part.value] : [member, part];
-    if (!field && !name.startsWith("$") && !isUnset(value)) throw new Error(`the stream's schema has no field ${type.name}.${name}`);
+    if (!field && !name.startsWith("$") && !isUnset(value)) throw new UnknownField(`the stream's schema has no field ${type.name}.${name}`);
     const items: any[] = field?.fieldKind === "list" || field?.fieldKind === "map" ? Object.values(value) : [value];
     for (const item of items) if (field?.message && item?.$typeName) checkGenerated(field.message, item);
   }

@@ -2,7 +2,8 @@
 
 import type { Kafka } from "kafkajs";
 
-import { Codec, type Encoded } from "../codec";
+import { Codec } from "../codec";
+import type { Encoded } from "../encoding";
 import { notBytes, notHeaders, notLike, notOptions, tooMany } from "../mistakes";
 import { PLACEMENT_OPTIONS, placementOf, type PlacementOptions } from "./placement";
 import type { RegistrySettings } from "../registry";
@@ -70,7 +71,7 @@ export class Producer {
   }
 
   /**
-   * Writes a message by the newest schema of its stream; null says that the key is gone. Resolves to its offset once
+   * Writes a message by the newest schema of its stream that it fits; null says that the key is gone. Resolves to its offset once
    * all in-sync replicas have it. A key that is not given is taken from the value's fields of the same names.
    */
   send(topic: string, value: unknown, more?: SendOptions, ...rest: never[]): Promise<string>;
@@ -79,12 +80,12 @@ export class Producer {
   send(stream: Stream, value: unknown, more: SendOptions = {}, ...rest: never[]): Promise<string> {
     const mistake = notStream(stream) ?? notOptions("the third argument", more, SEND_OPTIONS) ?? notHeaders(more.headers) ?? tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers, partition, timestamp })`));
-    const topic = nameOf(stream);
-    if (!this.#tracing) return this.#send(topic, value, more);
-    return this.#tracing.send(topic, (ofSpan) => this.#send(topic, value, { ...more, headers: { ...more.headers, ...ofSpan } }), more.headers);
+    if (!this.#tracing) return this.#send(stream, value, more);
+    return this.#tracing.send(nameOf(stream), (ofSpan) => this.#send(stream, value, { ...more, headers: { ...more.headers, ...ofSpan } }), more.headers);
   }
 
-  #send(topic: string, value: unknown, more: SendOptions): Promise<string> {
+  #send(stream: Stream, value: unknown, more: SendOptions): Promise<string> {
+    const topic = nameOf(stream);
     const carrier: Record<string, string> = {};
     const unfinished = notInjected(this.#inject?.(carrier));
     if (unfinished) return Promise.reject(new TypeError(unfinished));
@@ -95,7 +96,7 @@ export class Producer {
     } catch (error) {
       return Promise.reject(error as Error);
     }
-    return this.#write(topic, { ...more.headers, ...carrier }, more, (codec) => codec.message(topic, value, key));
+    return this.#write(topic, { ...more.headers, ...carrier }, more, (codec) => (typeof stream === "string" ? codec : codec.writerOf(stream)).message(topic, value, key));
   }
 
   /** Writes a message as it is. */

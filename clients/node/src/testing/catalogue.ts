@@ -2,15 +2,15 @@
 
 import { extname, join, resolve } from "node:path";
 
-import type { Schemas } from "../codec";
 import { SettingsError } from "../errors";
 import { needing } from "../language";
 import { queuesOf } from "../letters";
-import type { Registered } from "../registry";
+import type { Registered, Schemas } from "../registry";
+import type { SchemaDefinition, StreamHandle } from "../streamHandle";
 import { parse as parseAvro, type Type } from "../avro/schema";
 import { type Document, type Entry, FILE, plain, readText, using } from "./document";
 import type * as jsonFiles from "./jsonFiles";
-import type * as protobuf from "./protobuf";
+import { compiledProtobuf, definitionOf, recordedFiles, recordedSchema } from "./schemaFiles";
 
 const LARGEST_BYTES = 1024 * 1024 + 12;
 /** How much larger a dead letter may be than its original. */
@@ -24,17 +24,23 @@ export interface Topic {
   largestBytes: number;
 }
 
-/** Answers a codec's requests. Each subject has one version: its file, which is read when it is first needed. */
+/** Answers a codec's requests. A subject has its recorded versions, and then its file. They are read when they are first needed. */
 export class Catalogue implements Schemas {
   readonly topics = new Map<string, Topic>();
   readonly #folder: string;
   readonly #types: Map<string, Entry>;
   readonly #files = new Map<string, { file: string; message?: string | undefined }>();
-  readonly #registered = new Map<string, Registered>();
+  /** By id, from 1. */
+  readonly #schemas: Registered[] = [];
+  /** The present version of each subject. */
+  readonly #present = new Map<string, Registered>();
+  readonly #recorded = new Map<string, Registered>();
 
-  constructor(folder: string, document: Document) {
-    this.#folder = resolve(folder);
-    this.#types = document.types;
+  /** Without a folder, it knows only the handles that are added. */
+  constructor(folder?: string, document?: Document) {
+    this.#folder = resolve(folder ?? "");
+    this.#types = document?.types ?? new Map<string, Entry>();
+    if (!document) return;
     for (const [name, entry] of document.topics) this.topics.set(name, topicOf(entry, true));
     for (const [name, entry] of document.streams) this.#addStream(name, entry);
     const files = [...this.#types.keys(), ...[...this.#files.values()].map(({ file }) => file)];
@@ -43,63 +49,83 @@ export class Catalogue implements Schemas {
     if (faults.length) throw new SettingsError(`${join(this.#folder, FILE)}: ${faults.join("; ")}`);
   }
 
-  async version(subject: string): Promise<Registered | undefined> {
-    const declared = this.#files.get(subject);
-    if (declared && !this.#registered.has(subject)) using(this.#folder, declared.file, () => this.#load(subject, declared.file, declared.message));
-    return await this.referenced(subject);
+  /** Declares a handle's topics, unless the catalogue has them. */
+  add({ definition: { name, value, queues = [], settings = {} } }: StreamHandle): void {
+    if (this.topics.has(name)) return;
+    const topic = topicOf({ cleanup: settings["cleanup.policy"] ?? "delete", settings }, !value);
+    this.#addTopics(name, topic, queues);
   }
 
-  referenced(subject: string): Promise<Registered | undefined> {
-    return Promise.resolve(this.#registered.get(subject));
+  idOf(schema: SchemaDefinition): number {
+    return this.#add(schema).id;
+  }
+
+  // eslint-disable-next-line @typescript-eslint/require-await -- a file that cannot be used must reject
+  async version(subject: string, number: number | "latest"): Promise<Registered | undefined> {
+    const declared = this.#files.get(subject);
+    if (!declared) return this.#present.get(subject);
+    const history = recordedFiles(this.#folder, subject);
+    const file = number === "latest" ? undefined : history[number - 1];
+    if (file) {
+      if (!this.#recorded.has(file)) this.#recorded.set(file, this.#add(using(this.#folder, file, () => recordedSchema(file, this.#text(file)))));
+      return this.#recorded.get(file);
+    }
+    if (!this.#present.has(subject)) using(this.#folder, declared.file, () => this.#load(subject, declared.file, declared.message));
+    return { ...this.#present.get(subject)!, version: history.length + 1 };
+  }
+
+  versions(subject: string): Promise<number[]> {
+    const count = this.#files.has(subject) ? recordedFiles(this.#folder, subject).length + 1 : 0;
+    return Promise.resolve(Array.from({ length: count }, (_, index) => index + 1));
+  }
+
+  /** A shared type's version is its id. */
+  referenced(_: string, version: number): Promise<Registered | undefined> {
+    return this.byId(version);
   }
 
   byId(id: number): Promise<Registered | undefined> {
-    return Promise.resolve([...this.#registered.values()][id - 1]);
+    return Promise.resolve(this.#schemas[id - 1]);
   }
 
   #addStream(name: string, entry: Entry): void {
-    const topic = topicOf(entry, false);
-    this.topics.set(name, topic);
-    for (const queue of queuesOf(name).slice(0, QUEUE_COUNTS[entry.deadLetters?.queues?.toLowerCase() ?? "all"])) {
-      this.topics.set(queue, { ...topic, isCompacted: false, largestBytes: topic.largestBytes + HEADERS_BYTES });
-    }
+    this.#addTopics(name, topicOf(entry, false), queuesOf(name).slice(0, QUEUE_COUNTS[entry.deadLetters?.queues?.toLowerCase() ?? "all"]));
     this.#files.set(`${name}-value`, { file: plain(entry.value ?? `streams.${name}.value`), message: entry.message });
     if (entry.key !== "string") this.#files.set(`${name}-key`, { file: plain(entry.key ?? `streams.${name}.key`) });
   }
 
+  #addTopics(name: string, topic: Topic, queues: readonly string[]): void {
+    this.topics.set(name, topic);
+    for (const queue of queues) this.topics.set(queue, { ...topic, isCompacted: false, largestBytes: topic.largestBytes + HEADERS_BYTES });
+  }
+
   #load(subject: string, file: string, message: string | undefined): void {
+    const schema = this.#schemaOf(file, message);
+    const registered = this.#add(schema);
+    this.#present.set(subject, registered);
+    // A registry names a Protobuf stream's message by such a subject.
+    if (schema.message) this.#present.set(subject.replace(/value$/, schema.message), registered);
+  }
+
+  #schemaOf(file: string, message: string | undefined): SchemaDefinition {
     const source = this.#text(file);
-    const others = [...this.#types.keys()].filter((type) => type !== file && extname(type) === extname(file));
-    const shared = new Map(others.map((type) => [type, this.#text(type)]));
-    if (file.endsWith(".proto")) return this.#loadProtobuf(subject, file, shared.set(file, source), message);
-    if (file.endsWith(".json")) return this.#loadJson(subject, file, source);
-    for (const [type, schema] of shared) this.#register(type, "AVRO", schema, []);
-    this.#register(subject, "AVRO", source, avroOrder(source, shared));
+    const others = [...this.#types].filter(([type]) => extname(type) === extname(file));
+    if (file.endsWith(".json")) {
+      const shared = new Map(others.map(([type, entry]) => [type, { ...entry, text: this.#text(type) }]));
+      // eslint-disable-next-line @typescript-eslint/no-require-imports -- only JSON Schema needs its package
+      const { schema, types } = needing("ajv", () => require("./jsonFiles") as typeof jsonFiles).linked(file, source, shared);
+      return definitionOf("JSON", schema, types);
+    }
+    const shared = new Map(others.filter(([type]) => type !== file).map(([type]) => [type, this.#text(type)]));
+    if (file.endsWith(".proto")) return compiledProtobuf(file, shared.set(file, source), message);
+    return definitionOf("AVRO", source, avroOrder(source, shared).map((type) => [type, shared.get(type)!]));
   }
 
-  #loadJson(subject: string, file: string, source: string): void {
-    const entries = [...this.#types].filter(([type]) => type.endsWith(".json"));
-    const shared = new Map(entries.map(([type, entry]) => [type, { ...entry, text: this.#text(type) }]));
-    // eslint-disable-next-line @typescript-eslint/no-require-imports -- only JSON Schema needs its package
-    const { schema, types } = needing("ajv", () => require("./jsonFiles") as typeof jsonFiles).linked(file, source, shared);
-    for (const [name, text] of types) this.#register(name, "JSON", text, []);
-    this.#register(subject, "JSON", schema, [...types.keys()]);
-  }
-
-  #loadProtobuf(subject: string, file: string, sources: Map<string, string>, message: string | undefined): void {
-    // eslint-disable-next-line @typescript-eslint/no-require-imports -- only Protobuf needs its packages
-    const files = needing("@bufbuild/protobuf", () => require("./protobuf") as typeof protobuf).compile(file, sources);
-    const { schema, imports, messages } = files.get(file)!;
-    const chosen = messages.find((name) => (message ? [name, name.split(".").at(-1)].includes(message) : messages.length === 1));
-    if (!chosen) throw new Error(`the stream's \`message\` is ${message ?? "missing"}, and must be one of ${messages.join(", ")}`);
-    for (const [name, other] of files) this.#register(name, "PROTOBUF", other.schema, other.imports);
-    for (const name of [subject, subject.replace(/value$/, chosen)]) this.#register(name, "PROTOBUF", schema, imports);
-  }
-
-  #register(subject: string, schemaType: string, schema: string, types: string[]): void {
-    if (this.#registered.has(subject)) return;
-    const references = types.map((name) => ({ name, subject: name, version: 1 }));
-    this.#registered.set(subject, { id: this.#registered.size + 1, version: 1, schemaType, schema, references });
+  #add({ type, schema, references = [] }: SchemaDefinition): Registered {
+    const types = references.map((other) => ({ name: other.name, subject: other.subject, version: this.#add(other).id }));
+    const registered = { id: this.#schemas.length + 1, schemaType: type, schema, references: types };
+    this.#schemas.push(registered);
+    return registered;
   }
 
   #text(file: string): string {

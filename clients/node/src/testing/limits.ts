@@ -1,6 +1,7 @@
 /** Which partitions and timestamps the topics of a catalogue take. */
 
-import { streamOf } from "../letters";
+import { isQueue, streamOf } from "../letters";
+import type { StreamDefinition } from "../streamHandle";
 import type { Document, Entry, Size } from "./document";
 
 /** Kafka's default for `message.timestamp.after.max.ms`. */
@@ -23,6 +24,12 @@ export interface Limits {
 export function limitsOf({ streams, topics }: Document): (topic: string) => Limits {
   const entries = new Map([...topics, ...streams]);
   return (topic) => (entries.has(topic) ? ofTopic(entries.get(topic) ?? {}) : ofQueue(entries.get(streamOf(topic)) ?? {}));
+}
+
+/** The limits of a handle's topic, or of one of its dead letter queues. */
+export function limitsOfHandle({ partitions = Infinity, settings = {} }: StreamDefinition, topic: string): Limits {
+  const limits = { ...ofTopic({ settings }), partitions, behindMs: numberOf(settings[AGE_LIMIT]) ?? Infinity };
+  return isQueue(topic) ? { ...limits, isAppendTime: true } : limits;
 }
 
 function ofTopic(entry: Entry): Limits {

@@ -7,12 +7,12 @@ import { SettingsError } from "../errors";
 import { Message } from "../consuming/message";
 import { notOptions, notText } from "../mistakes";
 import { Parts, Producer, type SendOptions } from "../sending/producer";
-import { BYTES } from "../consuming/reading";
+import { BYTES, type Decoder } from "../consuming/reading";
 import { hiddenTopics, INVALID_RECORD, INVALID_TIMESTAMP, MESSAGE_TOO_LARGE, refusedMessage, UNKNOWN_PARTITION } from "../refusals";
-import { type InputOf, type KeyOf, type MessageOf, nameOf, type Stream } from "../streamHandle";
+import { type InputOf, type KeyOf, type MessageOf, nameOf, type Stream, StreamHandle } from "../streamHandle";
 import { Catalogue } from "./catalogue";
 import { readDocument } from "./document";
-import { type Limits, limitsOf } from "./limits";
+import { type Limits, limitsOf, limitsOfHandle } from "./limits";
 import { asBytes, stored } from "./message";
 import { grouped, type Headers, type Outgoing, type Rec, type Settings, type Writer } from "../transport";
 import { snapshot } from "../values";
@@ -37,7 +37,7 @@ export interface FakeOptions {
   inject?: (carrier: Record<string, string>) => void;
   /** Makes each message a span, as for `Producer`. */
   tracing?: boolean;
-  /** Whether `messages` has text for decimals and Dates for times, as a consumer with this option gets. Default: false. */
+  /** Whether `messages` has text for decimals and Dates for times, as a consumer with this option gets. Handles always have them. Default: false. */
   logicalTypes?: boolean;
 }
 
@@ -47,18 +47,21 @@ export class FakeProducer extends Producer {
   readonly sent: Sent[] = [];
   readonly #topics: FakeTopics;
   readonly #codec: Codec;
+  readonly #decoders = new WeakMap<StreamHandle, Decoder>();
   readonly #sending = new Set<Promise<unknown>>();
+  readonly #hasCatalogue: boolean;
 
-  /** `schemas` is the folder with `streams.yaml` and its schemas. */
-  constructor(schemas: string | URL, options: FakeOptions = {}) {
+  /** `schemas` is the folder with `streams.yaml` and its schemas. Only streams that are given by name need it. */
+  constructor(schemas?: string | URL, options: FakeOptions = {}) {
     const folder = schemas instanceof URL ? fileURLToPath(schemas) : schemas;
-    const mistake = notText("folder", folder) ?? notOptions("the second argument", options, ["inject", "logicalTypes", "tracing"]);
+    const mistake = notText("folder", folder ?? "") ?? notOptions("the second argument", options, ["inject", "logicalTypes", "tracing"]);
     if (mistake) throw new TypeError(`${mistake}. Call new FakeProducer("schemas", { inject, logicalTypes, tracing })`);
     const { logicalTypes, ...ofProducer } = options;
-    const document = readDocument(folder);
-    const topics = new FakeTopics(new Catalogue(folder, document), limitsOf(document));
+    const document = typeof folder === "string" ? readDocument(folder) : undefined;
+    const topics = new FakeTopics(new Catalogue(folder, document), document && limitsOf(document));
     super(new Parts(new Codec(topics.catalogue), topics) as unknown as Settings, ofProducer);
     this.#topics = topics;
+    this.#hasCatalogue = document !== undefined;
     this.#codec = new Codec(topics.catalogue, undefined, logicalTypes);
   }
 
@@ -80,9 +83,9 @@ export class FakeProducer extends Producer {
   async messages<Given extends Stream>(stream: Given): Promise<MessageOf<Given>[]> {
     const topic = nameOf(stream);
     await Promise.allSettled(this.#sending);
-    const declared = this.#topics.catalogue.topics.get(topic);
-    if (!declared) throw new SettingsError(hiddenTopics(new Map([[topic, UNKNOWN_TOPIC]]), {}).join());
-    const decoder = declared.isPlain ? BYTES : this.#codec;
+    this.#declare(stream);
+    if (!this.#topics.catalogue.topics.has(topic)) throw new SettingsError(hiddenTopics(new Map([[topic, UNKNOWN_TOPIC]]), {}).join());
+    const decoder = this.#decoderOf(stream);
     const messages: Message[] = [];
     for (const record of this.#topics.recordsOf(topic)) {
       await decoder.fetch(topic, record.value, record.key);
@@ -91,15 +94,30 @@ export class FakeProducer extends Producer {
     return messages as MessageOf<Given>[];
   }
 
+  #declare(stream: Stream): void {
+    if (stream instanceof StreamHandle) this.#topics.add(stream);
+    else if (typeof stream === "string" && !this.#hasCatalogue) {
+      throw new SettingsError(`this FakeProducer has no catalogue in which to find ${stream}: pass the stream's handle, or call new FakeProducer("schemas")`);
+    }
+  }
+
+  #decoderOf(stream: Stream): Decoder {
+    if (typeof stream === "string") return this.#topics.catalogue.topics.get(stream)?.isPlain ? BYTES : this.#codec;
+    if (!this.#decoders.has(stream)) this.#decoders.set(stream, stream.definition.value ? this.#codec.readerOf(stream) : BYTES);
+    return this.#decoders.get(stream)!;
+  }
+
   async #keep(stream: Stream, partition: number | null | undefined, value: unknown, key: unknown, send: () => Promise<string>): Promise<string> {
     const topic = nameOf(stream);
+    this.#declare(stream);
     const entry: Sent = { topic, key: snapshot(key), value: snapshot(value), headers: {} };
     const sending = send().then(
       async (offset) => {
         const record = this.#topics.logOf(topic, partition ?? 0)[Number(offset)]!;
         entry.headers = grouped(this.#topics.givenHeaders.get(record) ?? []);
-        if (record.key && (key ?? null) === null) await this.#codec.fetch(topic, null, record.key);
-        entry.key ??= snapshot(this.#codec.key(topic, record.key));
+        const decoder = this.#decoderOf(stream);
+        if (record.key && (key ?? null) === null) await decoder.fetch(topic, null, record.key);
+        entry.key ??= snapshot(decoder.key(topic, record.key));
         return offset;
       },
       (error: unknown) => {
@@ -117,12 +135,24 @@ export class FakeProducer extends Producer {
 class FakeTopics implements Writer {
   readonly givenHeaders = new Map<Rec, Rec["headers"]>();
   readonly #records = new Map<string, Rec[]>();
+  readonly #ofHandles = new Map<string, Limits>();
   readonly #logs = new Map<string, Rec[]>();
 
   constructor(
     readonly catalogue: Catalogue,
-    private readonly limitsOf: (topic: string) => Limits,
+    private readonly ofCatalogue: ((topic: string) => Limits) | undefined,
   ) {}
+
+  add(handle: StreamHandle): void {
+    const { name, definition } = handle;
+    if (this.catalogue.topics.has(name)) return;
+    this.catalogue.add(handle);
+    for (const topic of [name, ...(definition.queues ?? [])]) this.#ofHandles.set(topic, limitsOfHandle(definition, topic));
+  }
+
+  #limitsOf(topic: string): Limits {
+    return this.#ofHandles.get(topic) ?? this.ofCatalogue!(topic);
+  }
 
   /** The records of a partition, by offset. */
   logOf(topic: string, partition: number): Rec[] {
@@ -141,7 +171,7 @@ class FakeTopics implements Writer {
     const content = { key: asBytes(key), value: asBytes(value), headers: stored(headers) };
     const log = this.logOf(topic, partition);
     const now = Date.now();
-    const timestamp = this.limitsOf(topic).isAppendTime ? now : (outgoing.timestamp ?? now);
+    const timestamp = this.#limitsOf(topic).isAppendTime ? now : (outgoing.timestamp ?? now);
     const record = { topic, partition, offset: log.length, timestamp, ...content };
     const code = this.#refusal(record, now);
     if (code) return Promise.reject(refusedMessage(Object.assign(new Error(`Kafka's error ${code}`), { code }), { ...outgoing, ...content }, {}));
@@ -159,7 +189,7 @@ class FakeTopics implements Writer {
   #refusal({ topic, partition, timestamp, key, value, headers }: Rec, now: number): number | undefined {
     const declared = this.catalogue.topics.get(topic);
     if (!declared) return UNKNOWN_TOPIC;
-    const { partitions, aheadMs, behindMs } = this.limitsOf(topic);
+    const { partitions, aheadMs, behindMs } = this.#limitsOf(topic);
     if (partition >= partitions) return UNKNOWN_PARTITION;
     const bytes = [key, value, ...headers.flat()].reduce((sum, part) => sum + (part?.length ?? 0), RECORD_BYTES);
     if (bytes > declared.largestBytes) return MESSAGE_TOO_LARGE;

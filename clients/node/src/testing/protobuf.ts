@@ -14,7 +14,6 @@ import { BUILT_IN } from "../protobuf/builtIn";
 export interface Compiled {
   /** The descriptor as base64. */
   schema: string;
-  imports: string[];
   /** The full names of its top-level messages. */
   messages: string[];
 }
@@ -25,15 +24,14 @@ const CACHE = new Map<string, Map<string, Compiled>>();
 /** Compiles a file and what it imports. `sources` has it and the shared types, by their paths. */
 export function compile(file: string, sources: Map<string, string>): Map<string, Compiled> {
   const key = JSON.stringify([file, ...sources]);
-  const files = CACHE.get(key) ?? new Map(build(file, sources).map((descriptor) => [descriptor.name, compiled(descriptor, sources)]));
+  const files = CACHE.get(key) ?? new Map(build(file, sources).map((descriptor) => [descriptor.name, compiled(descriptor)]));
   CACHE.set(key, files);
   return files;
 }
 
-function compiled(file: wkt.FileDescriptorProto, sources: Map<string, string>): Compiled {
+function compiled(file: wkt.FileDescriptorProto): Compiled {
   return {
     schema: Buffer.from(toBinary(wkt.FileDescriptorProtoSchema, file)).toString("base64"),
-    imports: file.dependency.filter((name) => sources.has(name)),
     messages: file.messageType.map(({ name }) => (file.package ? `${file.package}.${name}` : name)),
   };
 }
