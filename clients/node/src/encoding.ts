@@ -32,7 +32,7 @@ export function plainMessage(topic: string, value: unknown, key: unknown): Encod
 function plainKey(key: unknown): Buffer | null {
   if (key === undefined || key === null) return null;
   if (types.isUint8Array(key)) return Buffer.from(key);
-  const name = String(key);
+  const name = String(key); // eslint-disable-line @typescript-eslint/no-base-to-string -- an object without a text of its own is refused below
   const bytes = Buffer.from(name);
   // All objects without a text of their own would be one key, and so would texts that differ in half a surrogate pair.
   const hasNoText = typeof key === "object" && name.startsWith("[object ");
