@@ -18,9 +18,11 @@ from messaging.registry import changes, wire
 from messaging.registry.check import subject_to_inputs
 from messaging.registry.client import RegistryClient
 from messaging.registry.subject import Subject
+from messaging.streams.definitions import _of_subject
 
 KINDS = ("AVRO", "PROTOBUF", "JSON")
 NODE_READER = Path(__file__).parents[1] / "applications" / "read_values.js"
+NODE_WRITER = NODE_READER.with_name("write_by_handles.js")
 
 
 def _avro(name, fields):
@@ -119,6 +121,24 @@ class Trips(Stack):
         """Deletes version 2 of stream and type, as other tools can on Confluent's registry."""
         for subject in (f"{self.topic}-value", self.type):
             self.registry.delete_version(subject, 2)
+
+
+def assert_node_finds_handles(url, name="trips"):
+    """Node.js writes with the id of a handle's version, and refuses one that was never deployed."""
+    jobs = []
+    expected = []
+    for kind in KINDS:
+        trips = Trips(url, kind, name)
+        for fields in (("lat",), ("lat", "lon"), ("lat", "lon", "height")):
+            is_deployed = "height" not in fields
+            if is_deployed:
+                trips.deploy(*fields)
+            schema = _of_subject(trips.subjects(*fields)[-1])
+            definition = {"name": trips.topic, "version": 7, "value": schema, "key": None}
+            jobs.append((definition, {"place": {"lat": 1.5}, "tags": {}}))
+            expected.append(wire.id_of([*trips.written][-1]) if is_deployed else "SettingsError")
+    ids = subprocess.check_output(["node", NODE_WRITER, url], input=json.dumps(jobs), text=True, timeout=120)
+    assert json.loads(ids) == expected
 
 
 def assert_readable(url, *streams):

@@ -27,6 +27,7 @@ from messaging.streams.catalogue import loading
 from tests.schema_cases.json_schemas import FROM_GENERATORS, parsed
 from tests.schema_cases.languages import cases
 from tests.schema_cases.meters_and_visits import GEO, METER, PLACE, VISIT
+from tests.schema_cases.trips import assert_node_finds_handles
 from tests.support import backups, harness, seeds
 from tests.support.course import build_node_client
 from tests.unit.streams.catalogues import ENTRY
@@ -101,6 +102,11 @@ def test_the_registry_accepts_generated_changes_that_pass_the_preview_and_node_r
                 assert text.startswith("00"), (topic, codec.value(topic, data), text)
                 assert codec.value(topic, bytes.fromhex(text)) == codec.value(topic, data), topic
     assert accepted >= 10
+
+
+def test_node_finds_the_versions_of_its_handles(url):
+    build_node_client()
+    assert_node_finds_handles(url, f"t{uuid.uuid4().hex[:6]}")
 
 
 @pytest.mark.parametrize("is_from_earlier_release", [False, True])

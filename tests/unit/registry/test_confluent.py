@@ -18,8 +18,18 @@ from messaging.registry import changes, wire
 from messaging.registry.client import REFERENCED, RegistryClient, RegistryError, UnreachableError
 from messaging.registry.subject import Subject
 from tests.fakes import confluent_registry
-from tests.schema_cases.trips import KINDS, Stack, Trips, assert_readable, assert_restores, back_up
+from tests.schema_cases.trips import (
+    KINDS,
+    Stack,
+    Trips,
+    assert_node_finds_handles,
+    assert_readable,
+    assert_restores,
+    back_up,
+)
+from tests.support import harness
 from tests.support.closed_port import CLOSED_URL
+from tests.support.course import build_node_client
 
 each_language = pytest.mark.parametrize("kind", KINDS)
 each_backup = pytest.mark.parametrize("is_early", [False, True], ids=["of today", "of 0.4"])
@@ -51,6 +61,12 @@ def subject(document, level="BACKWARD"):
 
 def door(*fields):
     return subject({"type": "record", "name": "Door", "fields": fields})
+
+
+@harness.needs("node", "npm")
+def test_node_finds_the_versions_of_its_handles(start):
+    build_node_client()
+    assert_node_finds_handles(start().url)
 
 
 # --- messages stay readable ---

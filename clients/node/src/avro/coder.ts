@@ -16,7 +16,6 @@ export function coder(source: Source): Coder {
 class AvroCoder implements Coder {
   readonly id: number;
   readonly #type: Type;
-  readonly #texts: string[];
   readonly #header: Buffer;
   readonly #decoders: Decoders;
 
@@ -25,7 +24,6 @@ class AvroCoder implements Coder {
     for (const other of shared.values()) parse(other, named);
     this.id = id;
     this.#type = parse(schema, named);
-    this.#texts = [schema, ...shared.values()];
     this.#header = header;
     this.#decoders = new Decoders(isLogical, isExact);
   }
@@ -46,7 +44,7 @@ class AvroCoder implements Coder {
   }
 
   fingerprint(): string {
-    return fingerprint(this.#type, this.#texts);
+    return fingerprint(this.#type);
   }
 
   writeKey(key: unknown, value: unknown): Buffer {

@@ -3,12 +3,9 @@
 import { encodedDefault } from "./encoder";
 import { logicalOf, type Type } from "./schema";
 
-const DOC = /"doc"\s*:\s*("(?:[^"\\]|\\.)+")/g;
-
-/** `texts` are those of the schema and its shared types. Documentation counts: each version of a key has other bytes. */
-export function fingerprint(type: Type, texts: string[]): string {
-  const docs = new Set(texts.flatMap((text) => [...text.matchAll(DOC)].map(([, doc = ""]) => JSON.parse(doc) as string)));
-  return JSON.stringify([outline(type, new Set()), [...docs].sort()], (_, part: unknown) => (typeof part === "bigint" ? String(part) : part));
+/** Documentation counts, as far as Java keeps it: each version of a key's schema gives other bytes. */
+export function fingerprint(type: Type): string {
+  return JSON.stringify(outline(type, new Set()), (_, part: unknown) => (typeof part === "bigint" ? String(part) : part));
 }
 
 function outline(type: Type, seen: Set<Type>): unknown {
@@ -17,9 +14,9 @@ function outline(type: Type, seen: Set<Type>): unknown {
   if (!("name" in type)) return { [type.kind]: logicalOf(type) ?? null };
   if (seen.has(type)) return type.name;
   seen.add(type);
-  const names = { name: type.name, aliases: type.aliases.toSorted() };
+  const names = { name: type.name, aliases: type.aliases.toSorted(), doc: type.doc || null };
   if (type.kind === "fixed") return { ...names, size: type.size, logical: type.logical };
   if (type.kind === "enum") return { ...names, symbols: type.symbols, default: type.default };
-  const fields = type.fields.map((field) => [field.name, field.aliases.toSorted(), outline(field.type, seen), encodedDefault(field)?.toString("hex")]);
+  const fields = type.fields.map((field) => [field.name, field.aliases.toSorted(), field.doc || null, outline(field.type, seen), encodedDefault(field)?.toString("hex")]);
   return { ...names, fields };
 }

@@ -9,6 +9,7 @@ interface Named {
   /** With its namespace. */
   name: string;
   aliases: string[];
+  doc: unknown;
 }
 export interface Primitive {
   kind: "null" | "boolean" | "int" | "long" | "float" | "double" | "bytes" | "string";
@@ -27,6 +28,7 @@ export interface Enum extends Named {
 export interface Field {
   name: string;
   aliases: string[];
+  doc: unknown;
   type: Type;
   /** As the schema's JSON has it; undefined if the field is required. */
   default: unknown;
@@ -51,7 +53,8 @@ interface Definition {
   name: string;
   namespace?: string | null;
   aliases?: string[];
-  fields: { name: string; type: unknown; aliases?: string[]; default?: unknown }[];
+  doc?: unknown;
+  fields: { name: string; type: unknown; aliases?: string[]; doc?: unknown; default?: unknown }[];
   symbols: string[];
   default?: string;
   size: number;
@@ -137,7 +140,7 @@ function typeOf(schema: unknown, namespace: string, scope: Scope): Type {
 function defined(definition: Definition, outer: string, scope: Scope): Type {
   const name = fullName(definition.name, definition.namespace ?? outer);
   const namespace = name.slice(0, Math.max(0, name.lastIndexOf(".")));
-  const names = { name, aliases: (definition.aliases ?? []).map((alias) => fullName(alias, namespace)) };
+  const names = { name, aliases: (definition.aliases ?? []).map((alias) => fullName(alias, namespace)), doc: definition.doc };
   const add = <Added extends Type>(type: Added): Added => {
     const added = Object.assign(scope.awaited.get(name) ?? {}, type);
     scope.named.set(name, added);
@@ -150,6 +153,7 @@ function defined(definition: Definition, outer: string, scope: Scope): Type {
   record.fields = definition.fields.map((field) => ({
     name: field.name,
     aliases: field.aliases ?? [],
+    doc: field.doc,
     type: typeOf(field.type, namespace, scope),
     default: field.default,
   }));
