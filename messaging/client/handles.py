@@ -57,13 +57,9 @@ type Streams[V, K] = Readable[V, K] | Sequence[Readable[V, K] | str]
 """What a typed consumer reads."""
 
 
-class _Nothing[T]:
-    """Has no instances."""
-
-
-type Given[T] = T | _Nothing[Callable[[T], None]]
-"""An argument of the type that a handle decides. The callable makes mypy look at the handle first: otherwise
-it would take a dict literal for a `dict`, and not for the handle's TypedDict."""
+type Given[T, Unused = Callable[[T], None]] = T
+"""An argument whose type a handle decides. The callable makes mypy look at the handle first: otherwise it
+would take a dict literal for a `dict`, and not for the handle's TypedDict."""
 
 
 def name_of(stream: str | Readable) -> str:

@@ -8,7 +8,7 @@ import queue
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from concurrent import futures
 from copy import deepcopy
 from functools import partial
@@ -25,6 +25,7 @@ from messaging.client.letters import Headers
 from messaging.client.other_versions import WouldBlock
 from messaging.client.pacing.pacer import Pacer
 from messaging.client.placement import Placement, Timestamp
+from messaging.client.send_arguments import GivenHeaders, argument_error, copied, pairs
 from messaging.client.sending.poller import Poller, ReportingThread
 from messaging.client.threads import in_event_loop, in_thread
 from messaging.errors import MessagingError
@@ -41,7 +42,6 @@ _ROOM_SECONDS = 0.01
 type _Encoded = tuple[bytes | None, bytes | None, Headers]
 """Value, key and headers."""
 type _Codec = Codec | HandleCodec
-type _Headers = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None] | None
 _BYTES = (bytes, bytearray, memoryview, str, type(None))
 _SEND = "send(topic, value, key=..., headers=..., partition=..., timestamp=...)"
 _SEND_BYTES = "send_bytes(topic, value, key, headers, partition=..., timestamp=...)"
@@ -98,10 +98,22 @@ class Producer:
     def send[Key, Input](
         self,
         topic: StreamHandle[Any, Key, Input],
-        value: Given[Input] | None,
+        value: Given[Input],
         *,
         key: Given[Key] | None = None,
-        headers: _Headers = (),
+        headers: GivenHeaders = (),
+        partition: int | None = None,
+        timestamp: Timestamp | None = None,
+    ) -> Delivery: ...
+
+    @overload
+    def send[Value, Key](
+        self,
+        topic: StreamHandle[Value, Key, Any],
+        value: Given[Value] | None,
+        *,
+        key: Given[Key] | None = None,
+        headers: GivenHeaders = (),
         partition: int | None = None,
         timestamp: Timestamp | None = None,
     ) -> Delivery: ...
@@ -113,7 +125,7 @@ class Producer:
         value: Any,
         *,
         key: Any = None,
-        headers: _Headers = (),
+        headers: GivenHeaders = (),
         partition: int | None = None,
         timestamp: Timestamp | None = None,
     ) -> Delivery: ...
@@ -124,7 +136,7 @@ class Producer:
         value: Any,
         *misplaced: Never,
         key: Any = None,
-        headers: _Headers = (),
+        headers: GivenHeaders = (),
         partition: int | None = None,
         timestamp: Timestamp | None = None,
         **unknown: Never,
@@ -156,12 +168,12 @@ class Producer:
         if isinstance(topic, Readable):
             codec, topic = self._codec_of(topic), topic.name
         if misplaced or unknown or not isinstance(topic, str):
-            raise _argument_error(_SEND, topic, misplaced, unknown)
+            raise argument_error(_SEND, topic, misplaced, unknown)
         self._check()
         place = placement.checked(topic, partition, timestamp)
         if self._traced:
-            return self._traced(topic, _pairs(headers), partial(self._send, codec, topic, place, value, key))
-        return self._send(codec, topic, place, value, key, _pairs(headers))
+            return self._traced(topic, pairs(headers), partial(self._send, codec, topic, place, value, key))
+        return self._send(codec, topic, place, value, key, pairs(headers))
 
     def _codec_of(self, handle: Readable) -> HandleCodec:
         return self._by_handle.get(handle) or self._by_handle.setdefault(
@@ -190,7 +202,7 @@ class Producer:
         topic: str | Readable,
         value: bytes | None,
         key: bytes | None = None,
-        headers: _Headers = (),
+        headers: GivenHeaders = (),
         *,
         partition: int | None = None,
         timestamp: Timestamp | None = None,
@@ -199,15 +211,15 @@ class Producer:
         """Writes bytes as they are. Like `send`, it may block, except in an event loop."""
         topic = name_of(topic)
         if unknown or not (isinstance(topic, str) and isinstance(value, _BYTES) and isinstance(key, _BYTES)):
-            raise _argument_error(_SEND_BYTES, topic, (), unknown)
+            raise argument_error(_SEND_BYTES, topic, (), unknown)
         self._check()
         place = placement.checked(topic, partition, timestamp)
-        value, key = _copied(value), _copied(key)
+        value, key = copied(value), copied(key)
         if self._traced:
             return self._traced(
-                topic, _pairs(headers), lambda traced: self._write(topic, place, (value, key, traced))
+                topic, pairs(headers), lambda traced: self._write(topic, place, (value, key, traced))
             )
-        return self._write(topic, place, (value, key, _pairs(headers)))
+        return self._write(topic, place, (value, key, pairs(headers)))
 
     def flush(self, timeout: float | None = None) -> None:
         """Waits until each message that was sent before is delivered or refused. The producer stays open.
@@ -379,26 +391,3 @@ def _traced_sender(
 
 def _queue_is_full(topic: str) -> str:
     return f"a message for {topic} was not sent, because too many earlier ones wait for Kafka: send it later"
-
-
-def _copied(content: bytes | str | None) -> bytes | None:
-    """Returns the bytes to send. The caller may fill a buffer anew while the message waits."""
-    if isinstance(content, str):
-        return content.encode()
-    return None if content is None else bytes(content)
-
-
-def _pairs(headers: _Headers) -> Headers:
-    return list(headers.items() if isinstance(headers, Mapping) else headers or ())
-
-
-def _argument_error(
-    call: str, topic: object, misplaced: Sequence[object], unknown: Mapping[str, object]
-) -> TypeError:
-    if not isinstance(topic, str):
-        problem = f"the topic must be a str or a StreamHandle, but is a {type(topic).__name__}"
-    elif unknown:
-        problem = f"there is no argument {', '.join(unknown)}"
-    else:
-        problem = "key and headers are given by name" if misplaced else "value and key must be bytes or None"
-    return TypeError(f"{problem}. Call {call}")

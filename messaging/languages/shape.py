@@ -156,8 +156,8 @@ def unknown_paths(value: Any, shapes: Sequence[Shape], path: Path = ()) -> Itera
 def remove_unknown(value: Any, shapes: Sequence[Shape]) -> int:
     """Removes the members that `unknown_paths` yields; returns their number."""
     removed = 0
-    for *parents, name in unknown_paths(value, shapes):
-        del reduce(getitem, parents, value)[name]
+    for path in unknown_paths(value, shapes):
+        del reduce(getitem, path[:-1], value)[path[-1]]
         removed += 1
     return removed
 

@@ -11,6 +11,7 @@ from itertools import count
 from messaging import languages
 from messaging.client import StreamHandle
 from messaging.languages import compatibility
+from messaging.streams import definitions
 from tests.unit.streams.catalogues import ENTRY
 
 KINDS = ("AVRO", "PROTOBUF", "JSON")
@@ -134,6 +135,12 @@ def handle_of(name, schema, version=1, key=None, **more):
 
     definition = {"name": name, "version": version, "value": defined(schema), "key": defined(key)}
     return StreamHandle(definition | {"queues": [f"{name}.dlq"], "partitions": 1, "settings": {}} | more)
+
+
+def handle_of_subject(subject, version=1):
+    """The handle of a stream with a subject for values, which may have shared types."""
+    definition = handle_of(subject.name.removesuffix("-value"), None, version).definition
+    return StreamHandle(definition | {"value": definitions._of_subject(subject)})
 
 
 def write_catalogue(folder, kind, versions):

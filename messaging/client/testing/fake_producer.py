@@ -15,8 +15,9 @@ from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.message import Message
 from messaging.client.placement import Placement, Timestamp
-from messaging.client.producer import Producer, _Encoded, _Headers
+from messaging.client.producer import Producer, _Encoded
 from messaging.client.reading import Reading
+from messaging.client.send_arguments import GivenHeaders
 from messaging.client.testing.fake_platform import FakeTopics
 from messaging.client.testing.fake_registry import FakeCodec, FakeRegistry
 from messaging.streams import model
@@ -75,10 +76,22 @@ class FakeProducer(Producer):
     def send[Key, Input](
         self,
         topic: StreamHandle[Any, Key, Input],
-        value: Given[Input] | None,
+        value: Given[Input],
         *,
         key: Given[Key] | None = None,
-        headers: _Headers = (),
+        headers: GivenHeaders = (),
+        partition: int | None = None,
+        timestamp: Timestamp | None = None,
+    ) -> Delivery: ...
+
+    @overload
+    def send[Value, Key](
+        self,
+        topic: StreamHandle[Value, Key, Any],
+        value: Given[Value] | None,
+        *,
+        key: Given[Key] | None = None,
+        headers: GivenHeaders = (),
         partition: int | None = None,
         timestamp: Timestamp | None = None,
     ) -> Delivery: ...
@@ -90,7 +103,7 @@ class FakeProducer(Producer):
         value: Any,
         *,
         key: Any = None,
-        headers: _Headers = (),
+        headers: GivenHeaders = (),
         partition: int | None = None,
         timestamp: Timestamp | None = None,
     ) -> Delivery: ...
@@ -101,7 +114,7 @@ class FakeProducer(Producer):
         value: Any,
         *misplaced: Never,
         key: Any = None,
-        headers: _Headers = (),
+        headers: GivenHeaders = (),
         partition: int | None = None,
         timestamp: Timestamp | None = None,
         **unknown: Never,

@@ -78,6 +78,16 @@ def message[Value, Key, Input](
 
 
 @overload
+def message[Value, Key](
+    value: Given[Value],
+    *,
+    key: Given[Key] | None = None,
+    topic: StreamHandle[Value, Key, Any],
+    **details: Unpack[_Details],
+) -> Message[Value, Key]: ...
+
+
+@overload
 def message(
     value: Any,
     *,

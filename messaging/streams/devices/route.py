@@ -121,11 +121,15 @@ class Route:
         """
         if len(payload) > self.limit:
             raise TooLargeError(f"{self.stream} takes at most {self.limit} bytes")
-        versions = _Versions(self, topic, arrived_ms, of_value, of_key, earlier)
+        conversion: _Conversion | _Versions = (
+            _Versions(self, topic, arrived_ms, of_value, of_key, earlier)
+            if earlier
+            else _Conversion(self, topic, arrived_ms, of_value, of_key)
+        )
         try:
             if len(payload) + len(topic) <= _SMALL_BYTES and not of_value.shape.is_costly:
-                return versions.convert(payload)
-            return time_limit.within(MOST_SECONDS, lambda: versions.convert(payload))
+                return conversion.of(payload)
+            return time_limit.within(MOST_SECONDS, lambda: conversion.of(payload))
         except time_limit.TimeLimitError:
             raise TooLargeError(f"checking it takes more than {MOST_SECONDS:g} seconds") from None
         except RecursionError:
@@ -140,7 +144,8 @@ class Route:
         return OutgoingRecord(self.queue, kept, headers[MQTT_TOPIC_HEADER], tuple(headers.items()))
 
 
-class _Versions(NamedTuple):
+@dataclass(slots=True)
+class _Versions:
     """Chooses the version of the schema for one MQTT message: a fleet is not upgraded in one step."""
 
     route: Route
@@ -150,7 +155,7 @@ class _Versions(NamedTuple):
     of_key: Coder | None
     earlier: Sequence[Coder]
 
-    def convert(self, payload: bytes) -> Converted:
+    def of(self, payload: bytes) -> Converted:
         """Converts with the highest version that ignores the fewest fields; raises the newest's refusal."""
         conversion = _Conversion(self.route, self.topic, self.arrived_ms, self.newest, self.of_key)
         try:

@@ -9,14 +9,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from messaging.client import Consumer, InvalidMessage, Producer, SettingsError, StreamHandle
+from messaging.client import Consumer, InvalidMessage, Producer, SettingsError
 from messaging.client.codec import REPLICATION_SECONDS, Codec
 from messaging.client.handle_codec import HandleCodec
 from messaging.client.testing import FakeProducer, deliver, message
 from messaging.languages.avro import schema as avro
 from messaging.registry import changes
 from messaging.registry.wire import id_of
-from messaging.streams import definitions
 from tests.fakes import confluent_registry
 from tests.schema_cases.trips import Trips
 from tests.support import builds
@@ -41,8 +40,7 @@ def test_a_handle_finds_its_version_by_content_in_a_registry_that_rewrites_schem
     trips = Trips(confluent.url, kind)
 
     def codec_for(*fields):
-        value = definitions._of_subject(trips.subjects(*fields)[1])
-        handle = StreamHandle(handle_of(trips.topic, None, version=7).definition | {"value": value})
+        handle = builds.handle_of_subject(trips.subjects(*fields)[1], version=7)
         return HandleCodec(Codec(trips.registry), handle)
 
     trips.deploy("lat")

@@ -1,0 +1,32 @@
+"""Takes over the arguments of a producer's calls. Pure."""
+
+from collections.abc import Mapping, Sequence
+
+from messaging.client.letters import Headers
+
+type GivenHeaders = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None] | None
+
+
+def copied(content: bytes | str | None) -> bytes | None:
+    """Returns the bytes to send. The caller may fill a buffer anew while the message waits."""
+    if isinstance(content, str):
+        return content.encode()
+    return None if content is None else bytes(content)
+
+
+def pairs(headers: GivenHeaders) -> Headers:
+    """Returns headers as pairs of name and value."""
+    return list(headers.items() if isinstance(headers, Mapping) else headers or ())
+
+
+def argument_error(
+    call: str, topic: object, misplaced: Sequence[object], unknown: Mapping[str, object]
+) -> TypeError:
+    """Says what is wrong with the arguments of a call, and how to make it."""
+    if not isinstance(topic, str):
+        problem = f"the topic must be a str or a StreamHandle, but is a {type(topic).__name__}"
+    elif unknown:
+        problem = f"there is no argument {', '.join(unknown)}"
+    else:
+        problem = "key and headers are given by name" if misplaced else "value and key must be bytes or None"
+    return TypeError(f"{problem}. Call {call}")
