@@ -52,7 +52,16 @@ def check_client(case):
             for written in before.write("s", _as_typed(read), read):
                 assert binary.plain(case.writer, written[5:], _Leaf) == original, case.name
         wanted = binary.plain(case.reader, value.resolved, _python)
-        assert _text(after.value("s", message)) == _text(wanted), case.name
+        exact = after.read(message, after.newest("s-value"), is_exact=True)
+        assert _text(exact) == _text(wanted), case.name
+        assert _text(_only(after.value("s", message), exact)) == _text(wanted), case.name
+
+
+def _only(whole, exact):
+    """A value that was read by name, without the fields that only its writer has."""
+    if isinstance(exact, dict):
+        return {name: _only(whole[name], part) for name, part in exact.items()}
+    return [_only(*pair) for pair in zip(whole, exact, strict=True)] if isinstance(exact, list) else whole
 
 
 def _is_own(reason):
