@@ -8,6 +8,7 @@ import threading
 from collections.abc import Callable, Mapping
 from copy import deepcopy
 from functools import reduce
+from http import HTTPStatus
 from operator import getitem
 from typing import Any
 
@@ -16,7 +17,7 @@ from messaging.client.errors import InvalidMessage
 from messaging.errors import ResolutionError
 from messaging.languages.interface import Coder, WireError
 from messaging.languages.shape import Path, remove_unknown, unknown_paths
-from messaging.registry.client import RegistryError, UnreachableError
+from messaging.registry.client import RegistryError
 from messaging.registry.versions import VisibleVersions
 
 FRESH_SECONDS = 1.0
@@ -57,7 +58,7 @@ class OtherVersions:
     def write(self, value: Any) -> tuple[Coder, bytes]:
         """Encodes a value with the highest version that it fits.
 
-        Raises NoVersionFits or WouldBlock, or an UnreachableError if the versions are still unknown.
+        Raises NoVersionFits or WouldBlock, or a RegistryError if the versions are still unknown.
         """
         coders = self._fetched() if self._coders is None else self._coders
         try:
@@ -77,9 +78,9 @@ class OtherVersions:
                 self._coders = self._visible.fetch(self._own.kind)
                 self._fresh_until = self._clock() + FRESH_SECONDS
             except RegistryError as error:
-                if self._coders is None and isinstance(error, UnreachableError):
+                if self._coders is None and error.status != HTTPStatus.FORBIDDEN:
                     raise
-                self._coders = self._coders or {}
+                self._coders = self._coders or {}  # a login may be limited to the newest version
                 self._fresh_until = self._clock() + RETRY_SECONDS
             return self._coders
 

@@ -11,7 +11,7 @@ from messaging.client import InvalidMessage, Producer
 from messaging.client.codec import Codec
 from messaging.client.other_versions import FRESH_SECONDS, RETRY_SECONDS
 from messaging.client.testing import FakeProducer
-from messaging.registry.client import UnreachableError
+from messaging.registry.client import RegistryError
 from tests.support import builds
 from tests.support.builds import KINDS, flat
 from tests.support.evolution import ID, enum, field, record
@@ -166,12 +166,13 @@ def test_repeated_misfits_ask_the_registry_at_most_once_a_second_and_old_values_
     assert clock.now < RETRY_SECONDS  # after which the key's schema is asked for again
 
 
-def test_an_outage_before_the_versions_are_known_is_not_blamed_on_the_value(registry, served):
+@pytest.mark.parametrize("status", [500, 503])
+def test_an_outage_before_the_versions_are_known_is_not_blamed_on_the_value(registry, served, status):
     codec, _ = served
     codec.write("t", {"id": "a"}, "k")
-    registry.failures = [503]
+    registry.failures = [status]
 
-    with pytest.raises(UnreachableError):
+    with pytest.raises(RegistryError):
         codec.write("t", DOOR, "k")
     assert round_trip(codec, DOOR) == DOOR
 
