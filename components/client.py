@@ -58,8 +58,9 @@ class ClientArgs(TypedDict, total=False):
     manage: Sequence[str]
     """Prefixes of the topics that the application creates, uses and deletes itself, as Kafka Streams does.
 
-    Each begins with the service's name and a dash, such as ``"counter-*"``. It may cover no stream, and no
-    topics of another service. A ``SharedPlatform`` cannot give this right.
+    Each begins with the service's name and a dash, such as ``"counter-*"``, or is one of Quix Streams, such
+    as ``"changelog__counter--*"``. It may cover no stream, and no topics of another service. A
+    ``SharedPlatform`` cannot give this right.
     """
     inspect: Literal["metadata", "messages"]
     """Lets a tool describe all topics, groups and brokers; with ``"messages"`` it may read all topics, too.
@@ -186,7 +187,8 @@ class Client(pulumi.ComponentResource):
             for stream in streams
         ]
         wide = applications.transactions.wide
-        named = set(rights.rules(entries, users, wide=wide))
+        managing = ServiceRights(name=service.name, manage=service.manage)  # may add rights on its streams
+        named = set(rights.rules(entries, users, [managing], wide=wide))
         deleted_with = applications.users
         acls: dict[rights.AclRule, pulumi.Resource] = {}
 

@@ -7,7 +7,7 @@ a service's name.
 from collections.abc import Collection, Iterable, Iterator
 
 from messaging.streams.model import ServiceRights, StreamEntry
-from messaging.streams.rights import covers
+from messaging.streams.rights import QUIX_PREFIX, covers
 from messaging.texts.text import short_list
 
 _NEW_ID = (
@@ -47,6 +47,9 @@ def prefix_faults(
     topics = [topic for stream in streams for topic in stream.topic_names]
     others = [other for other in services if other.name != service.name]
     for prefix in service.manage:
+        if prefix.startswith(("changelog__", "repartition__")):
+            yield from _quix_faults(prefix, service, topics, others)
+            continue
         if not prefix.startswith(own):
             problem = f"has {prefix}. A prefix must begin with the service's name and a dash"
         elif reasons := [*_declared(prefix, topics), *_of_others(prefix, own, others)]:
@@ -57,6 +60,47 @@ def prefix_faults(
         else:
             continue
         yield f"{problem}{_suggestion(own, topics, others)}. {_NEW_ID}. {_OWN_ACLS}"
+
+
+def _quix_faults(
+    prefix: str, service: ServiceRights, topics: Iterable[str], others: Collection[ServiceRights]
+) -> Iterator[str]:
+    """The problem of a prefix for Quix Streams, which names its topics after its consumer group."""
+    match = QUIX_PREFIX.fullmatch(prefix)
+    if not match or not any(covers(own, match["group"]) for own in (*_own_names(service), *service.groups)):
+        kind = prefix.partition("__")[0]
+        yield (
+            f"has {prefix}. For Quix Streams it must be {kind}__GROUP--*, with one of the service's consumer "
+            f"groups: {service.name}, {service.name}-…, or one of its `groups`"
+        )
+        return
+    group = match["group"]
+    is_named_after_it = any(covers(own, group) for own in _own_names(service))
+    reasons = set(_declared(prefix, topics))
+    for other in others:
+        # The longer name wins: the group billing-eu belongs to billing-eu, not to billing.
+        is_shorter = is_named_after_it and service.name.startswith(f"{other.name}-")
+        for pattern in (*(() if is_shorter else _own_names(other)), *other.groups):
+            if covers(pattern, group) or _overlap(pattern, f"{group}--*"):
+                reasons.add(f"the state of the service {other.name}")
+        reasons |= {
+            f"topics of the service {other.name} ({pattern})"
+            for pattern in other.produce
+            if _overlap(pattern, prefix)
+        }
+    if reasons:
+        yield (
+            f"has {prefix}, so {service.name} could delete {' and '.join(sorted(reasons))}. Use a consumer "
+            f"group that only {service.name} has. {_OWN_ACLS}"
+        )
+
+
+def _own_names(service: ServiceRights) -> tuple[str, str]:
+    return service.name, f"{service.name}-*"
+
+
+def _overlap(pattern: str, prefix: str) -> bool:
+    return covers(pattern, prefix) or covers(prefix, pattern)
 
 
 def _suggestion(own: str, topics: Collection[str], others: Collection[ServiceRights]) -> str:
@@ -77,5 +121,5 @@ def _of_others(prefix: str, own: str, others: Iterable[ServiceRights]) -> Iterat
         # The longer name wins: billing-eu-* belongs to billing-eu, not to billing.
         named = [f"{other.name}-*"] if other.name.startswith(own) else []
         for pattern in (*named, *other.produce):
-            if covers(pattern, prefix) or covers(prefix, pattern):
+            if _overlap(pattern, prefix):
                 yield f"topics of the service {other.name} ({pattern})"

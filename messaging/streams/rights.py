@@ -7,6 +7,7 @@ A prefix becomes a prefixed ACL, so it also covers later topics. A consumer's AC
 name each queue, because Kafka has no pattern for the end of a name.
 """
 
+import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
@@ -22,6 +23,8 @@ LITERAL = "Literal"
 PREFIXED = "Prefixed"
 _MANAGE = ("Create", "Delete", "DescribeConfigs", "Read", "Write")
 """Kafka Streams needs Delete to trim its repartition topics. Connect checks that its topics are compacted."""
+QUIX_PREFIX = re.compile(r"(?:changelog|repartition)__(?P<group>.+)--\*")
+"""The prefixes of the topics that Quix Streams creates for a consumer group."""
 METADATA = "metadata"
 MESSAGES = "messages"
 """The values of a service's `inspect`."""
@@ -156,7 +159,7 @@ def of_inspector(user: str, depth: str) -> Iterator[AclRule]:
 
 
 def _of_service(
-    service: ServiceRights, streams: Iterable[StreamEntry], wide: Collection[str]
+    service: ServiceRights, streams: Sequence[StreamEntry], wide: Collection[str]
 ) -> Iterator[AclRule]:
     """The rights that a service's own entry gives."""
     name = service.name
@@ -167,12 +170,13 @@ def _of_service(
         *((TOPIC, operation, service.manage) for operation in _MANAGE),
     ):
         for resource in resources:
-            pattern = PREFIXED if resource.endswith("*") else LITERAL
-            yield AclRule(name, kind, resource.removesuffix("*"), operation, pattern)
+            yield _on_name_or_prefix(name, kind, resource, operation)
     if service.produce:
         yield from _of_producer(name, wide)
     if service.manage:
         yield from _on_own_names(name, TRANSACTION, "Write")
+    if any(map(QUIX_PREFIX.fullmatch, service.manage)):
+        yield from _of_quix(service, streams)
     if service.inspect:
         yield from of_inspector(name, service.inspect)
     if is_reader(service):
@@ -183,6 +187,18 @@ def _of_service(
             yield from (AclRule(name, TOPIC, queue, "Write") for queue in stream.topic_names[1:])
         if is_covered(stream, service.repair) and stream.queues:
             yield from _of_stream(replace(stream, produce=(), consume=(), repair=(name,)), wide)
+
+
+def _of_quix(service: ServiceRights, streams: Iterable[StreamEntry]) -> Iterator[AclRule]:
+    """Quix Streams reads the settings of each topic that it reads or writes. Our clients need no such ACL."""
+    named = (stream.name for stream in streams if service.name in {*stream.produce, *stream.consume})
+    for topic in (*service.produce, *service.consume, *named):
+        yield _on_name_or_prefix(service.name, TOPIC, topic, "DescribeConfigs")
+
+
+def _on_name_or_prefix(service: str, kind: str, resource: str, operation: str) -> AclRule:
+    pattern = PREFIXED if resource.endswith("*") else LITERAL
+    return AclRule(service, kind, resource.removesuffix("*"), operation, pattern)
 
 
 def _of_stream(stream: StreamEntry, wide: Collection[str]) -> Iterator[AclRule]:

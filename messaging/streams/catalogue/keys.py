@@ -336,7 +336,8 @@ CATALOGUE = (
                     "it reads and replays the dead letters of the stack's streams with these prefixes", ""),
                 Key("manage", _PREFIXES,
                     "it creates, writes, reads and deletes topics with these prefixes, as Kafka Streams and "
-                    "Connect do. Each begins with its name and a dash, and covers no declared topic", ""),
+                    "Connect do. Each begins with its name and a dash, or for Quix Streams is "
+                    "`changelog__GROUP--*` or `repartition__GROUP--*`, and covers no declared topic", ""),
                 Key("inspect", choice(*DEPTHS),
                     "it describes all topics, groups and brokers, and with `messages` reads all topics, as "
                     "tools such as AKHQ do. It can change nothing", ""),

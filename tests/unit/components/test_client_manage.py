@@ -89,3 +89,14 @@ def test_a_teams_client_cannot_manage_topics():
 def test_names_that_an_application_brings_are_refused_with_a_way_on(engine, name, prefix, words):
     with pytest.raises(pulumi.RunError, match=words):
         engine.run(lambda: Client(name, platform=KafkaPlatform("shop", environment="dev"), manage=[prefix]))
+
+
+def test_a_quix_client_reads_the_settings_of_its_streams(engine):
+    def program():
+        kafka = declare(None, security={"profile": "tls+scram"})[0]
+        totals = Stream("totals", platform=kafka, owner="shop", purpose="Totals.")
+        Client("app", platform=kafka, produce=[totals], manage=["changelog__app--*"])
+
+    engine.run(program)
+
+    assert granted(engine) >= {("DescribeConfigs", "totals"), ("Create", "changelog__app--")}

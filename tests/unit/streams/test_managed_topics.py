@@ -90,3 +90,44 @@ def test_the_advised_prefix_is_free(folder):
 
     declare("counter-streams-*")
     assert loading.load(folder).services
+
+
+def quix(group, **entry):
+    return {"manage": [f"changelog__{group}--*"]} | entry
+
+
+def test_only_a_quix_service_reads_the_settings_of_the_topics_that_it_uses(folder):
+    def described(entry):
+        rules = granted(folder, "reader", {"produce": ["sensor-*"]} | entry)
+        return {rule.name for rule in rules if rule.operation == "DescribeConfigs"}
+
+    assert described(quix("reader-eu")) == {"changelog__reader-eu--", "sensor-", "other"}
+    assert described({"manage": ["reader-*"]}) == {"reader-"}
+
+
+def test_quix_prefixes_of_own_groups_fit_beside_shorter_and_longer_names(folder):
+    old = {"manage": ["repartition__old--*"], "groups": ["old"]}
+    write(folder, {"app": quix("app"), "app-eu": quix("app-eu"), "new": old})
+
+    assert len(loading.load(folder).services) == 3
+
+
+@pytest.mark.parametrize(
+    ("services", "words"),
+    [
+        ({"app": quix("reader")}, "one of the service's consumer groups"),
+        ({"app": {"manage": ["changelog__app*"]}}, "changelog__GROUP--*"),
+        ({"app": quix("app-eu"), "app-eu": {"consume": ["x*"]}}, "the state of the service app-eu"),
+        ({"app": quix("app"), "app--x": {"consume": ["x*"]}}, "the state of the service app--x"),
+        ({"app": quix("reader", groups=["reader"])}, "the state of the service reader"),
+        ({"app": quix("app"), "reader": {"groups": ["ap*"]}}, "the state of the service reader"),
+        ({"app": quix("app"), "loader": {"produce": ["change*"]}}, "topics of the service loader"),
+    ],
+)
+def test_a_quix_prefix_that_reaches_beyond_the_service_is_one_fault(folder, services, words):
+    write(folder, services)
+
+    message = refusal(folder)
+
+    assert words in message
+    assert "1 fault" in message
