@@ -35,6 +35,7 @@ class _All(Commands):
         "acl": "acls",
         "dlq": "dead_letters",
         "import": "importing",
+        "apply": "apply",
         "backup": "backup",
         "restore": "restore",
         "recover": "recover",
@@ -65,7 +66,7 @@ class _All(Commands):
     }
     """In the order of the help page."""
     for_any_cluster: ClassVar = {
-        *("topic", "schema", "group", "dlq", "acl", "import", "backup", "restore"),
+        *("topic", "schema", "group", "dlq", "acl", "import", "apply", "backup", "restore"),
         *("health", "doctor", "self-test", "client-config"),
     }
 

@@ -15,7 +15,7 @@ from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Form, options
 from messaging.errors import CommandError
 from messaging.languages.compatibility import LEVELS
-from messaging.operations import subjects
+from messaging.operations import missing_versions, subjects
 from messaging.operations.schema_files import SchemaFiles
 from messaging.registry import changes
 from messaging.registry.client import RegisteredSchema, RegistryClient
@@ -247,9 +247,15 @@ def register_iot_schemas(ctx: typer.Context, dry_run: DryRun = False, yes: Yes =
             else f"there is nothing to register: the catalogue has no schema for the stack {name}"
         )
     with _registry(ctx) as registry:
-        if not contents.is_deployed:
-            subjects.refuse_unregistrable(registry, contents.subjects)
-        missing = sorted(subjects.register_missing(registry, contents.subjects, dry_run=dry_run))
+        if contents.is_deployed:
+            missing = sorted(subjects.register_missing(registry, contents.subjects, dry_run=dry_run))
+        else:
+            planned = missing_versions.plan(registry, contents.versions)
+            if faults := [*planned.differences.values(), *missing_versions.refusals(registry, planned)]:
+                raise CommandError("\n".join([*faults, "nothing was registered"]))
+            if consent.acts:
+                missing_versions.carry_out(registry, planned)
+            missing = planned.subjects
     text = f"all {len(contents.subjects)} subjects of the catalogue are registered"
     consent.show_result(text, "\n".join(f"would register {name}" for name in missing), registered=missing)
 

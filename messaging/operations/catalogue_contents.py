@@ -1,4 +1,4 @@
-"""Finds the topics and subjects that `create-iot-topics` and `register-iot-schemas` are to provide.
+"""Finds the topics and subjects that `apply`, `create-iot-topics` and `register-iot-schemas` provide.
 
 They are those of the stack's last update. A cluster that is named by its address, as in an application's CI,
 needs no deployed stack: it then gets those of the catalogue's files.
@@ -14,7 +14,7 @@ from messaging.registry.subject import Subject
 from messaging.stack import Stack, declared
 from messaging.stack.connection import not_deployed
 from messaging.stack.state_file import find_project
-from messaging.streams import model
+from messaging.streams import model, subject_versions
 from messaging.streams.catalogue import loading, stacks
 from messaging.streams.catalogue.keys import ENVIRONMENTS
 from messaging.workspace.stack_files import short_name
@@ -39,13 +39,15 @@ class Contents:
     topics: Mapping[str, WantedTopic]
     subjects: tuple[Subject, ...]
     """Each comes after the subjects that it references."""
+    versions: tuple[Subject, ...] = ()
+    """Of a catalogue's files: the subjects with their recorded versions, in the order of registration."""
     is_deployed: bool
 
 
 def find(name: str, platform: str, *, is_by_address: bool) -> Contents:
     """Return the contents for the stack with this `name`. They have at least one topic."""
     if is_by_address and Path(_SCHEMAS, loading.FILE).is_file() and not _is_in_project():
-        return _of_files(Path.cwd(), name, "")
+        return of_files(Path.cwd() / _SCHEMAS, name)
     stack = Stack(find_project(), name, platform)
     deployed = declared.read(stack.resources)
     if deployed.deployed_topics:
@@ -58,7 +60,7 @@ def find(name: str, platform: str, *, is_by_address: bool) -> Contents:
     # On the stack's cluster, the first update would refuse topics that it has not created.
     if not (is_by_address and (stack.folder / _SCHEMAS / loading.FILE).is_file()):
         raise not_deployed(name)
-    return _of_files(stack.folder, short_name(name), str(stack.config.get("environment") or ""))
+    return of_files(stack.folder / _SCHEMAS, short_name(name), str(stack.config.get("environment") or ""))
 
 
 def _is_in_project() -> bool:
@@ -69,8 +71,9 @@ def _is_in_project() -> bool:
     return True
 
 
-def _of_files(project: Path, stack: str, environment: str) -> Contents:
-    whole = loading.load(project / _SCHEMAS)
+def of_files(folder: Path, stack: str, environment: str = "") -> Contents:
+    """Return what the catalogue in `folder` gives a stack. By default, it also names the environment."""
+    whole = loading.load(folder)
     environment = environment or whole.stacks.get(stack, stack)
     if environment not in ENVIRONMENTS:
         known = ", ".join(dict.fromkeys((*ENVIRONMENTS, *whole.stacks)))
@@ -90,4 +93,5 @@ def _of_files(project: Path, stack: str, environment: str) -> Contents:
             topics[topic.name] = WantedTopic(
                 partitions=topic.partitions, replicas=size.replicas, config=config
             )
-    return Contents(topics=topics, subjects=part.registered, is_deployed=False)
+    versions = subject_versions.in_order(folder, part)
+    return Contents(topics=topics, subjects=part.registered, versions=versions, is_deployed=False)

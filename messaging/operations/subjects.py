@@ -9,7 +9,7 @@ from messaging import languages
 from messaging.errors import CommandError, SchemaError, unknown
 from messaging.languages.interface import Language, Schema
 from messaging.registry import changes
-from messaging.registry.check import find_version, refusal, registered_references
+from messaging.registry.check import refusal, registered_references
 from messaging.registry.client import RegisteredSchema, RegistryClient
 from messaging.registry.other_level import level_command
 from messaging.registry.reading import message_of, with_types
@@ -28,24 +28,6 @@ def resolve(registry: RegistryClient, name: str, *, new: bool = False) -> str:
     if name not in names and not new:
         raise unknown("schema", name, names)
     return name
-
-
-def refuse_unregistrable(registry: RegistryClient, wanted: Iterable[Subject]) -> None:
-    """Raise an error if the registry would refuse a new subject, or has one without the wanted schema."""
-    registered = registry.subjects()
-    faults: list[str] = []
-    for subject in wanted:
-        if subject.name not in registered:
-            faults += filter(None, [refusal(registry, subject)])
-            continue
-        references = registered_references(registry, subject)
-        if references is None or not find_version(registry, subject, references):
-            faults.append(
-                f"the registry has {subject.name}, but not with the catalogue's schema. Deploy the stack "
-                "that manages it; or in a registry for tests, remove it with `messaging schema delete`"
-            )
-    if faults:
-        raise CommandError("\n".join([*faults, "nothing was registered"]))
 
 
 def register_missing(

@@ -77,9 +77,9 @@ class RegisteredSchema:
 class RegistryClient(Transport):
     """A Schema Registry. All methods raise RegistryError."""
 
-    def subjects(self) -> frozenset[str]:
-        """The names of all subjects."""
-        answer = self._request("GET", "/subjects")
+    def subjects(self, *, hidden: bool = False) -> frozenset[str]:
+        """The names of all subjects, with `hidden` also of deleted ones."""
+        answer = self._request("GET", f"/subjects{'?deleted=true' if hidden else ''}")
         if answer is None:
             raise RegistryError(f"{self._url} is not a Schema Registry: it has no /subjects")
         return frozenset(str(name) for name in answer["items"])

@@ -35,6 +35,10 @@ LOGIN_SECONDS = 5.0
 _REGISTRY_PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
 
 
+class NoBrokerError(CommandError):
+    """No broker answers at a cluster's addresses."""
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClusterAccess:
     """The addresses and logins of a Kafka cluster and its Schema Registry."""
@@ -204,6 +208,6 @@ def _check_login(brokers: list[Address]) -> None:
     except (AccessError, NoTokenError) as error:
         raise CommandError(str(error)) from None
     except NodeError as error:
-        raise CommandError(
+        raise NoBrokerError(
             f"no broker answers: {error}. Correct the address, or check whether the brokers run"
         ) from None

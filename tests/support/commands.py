@@ -48,6 +48,9 @@ CHANGING = {
     "schema delete": Change("notes", "notes-value", asks=True, needs_yes=True),
     "topic create-iot-topics": Change(names="metrics", before="messaging topic delete metrics -y"),
     "schema register-iot-schemas": Change(names="metrics-value", before="messaging schema delete metrics -y"),
+    "apply": Change(
+        "--brokers localhost:9092 --registry http://localhost:8081", "a stack owns", is_idle=True
+    ),
     "hold": Change(names="sensor-data"),
     "resume": Change(names="sensor-data", asks=True),
     "upgrade-metadata": Change(

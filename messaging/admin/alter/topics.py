@@ -1,6 +1,6 @@
 """Creates, changes and deletes topics."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import (
@@ -16,6 +16,7 @@ from confluent_kafka.admin import (
 from messaging.admin.alter.results import SECONDS, answer, report_delay
 from messaging.admin.cluster import error_text
 from messaging.admin.model import Offsets
+from messaging.errors import MessagingError
 from messaging.kafka.model import Metadata, TopicMetadata
 
 REFUSALS = (
@@ -40,6 +41,19 @@ def create(
     topic = NewTopic(name, partitions or -1, replicas or -1, config=dict(config))
     future = admin.create_topics([topic], validate_only=dry_run)[name]
     answer(report_delay(future, f"{'check' if dry_run else 'create'} {name}"), f"{name} was not created")
+
+
+def create_all(admin: AdminClient, topics: Sequence[NewTopic], *, dry_run: bool = False) -> None:
+    """Create topics with one request, and report all refusals. Others may create one of them meanwhile."""
+    futures = admin.create_topics(list(topics), validate_only=dry_run, request_timeout=SECONDS)
+    refusals = [
+        f"{name} was not created: {error_text(error)}"
+        for name, future in futures.items()
+        if isinstance(error := future.exception(), KafkaException)
+        and error.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS
+    ]
+    if refusals:
+        raise MessagingError("\n".join(refusals))
 
 
 def refusal(admin: AdminClient, new: NewTopic) -> str:

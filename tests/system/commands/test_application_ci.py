@@ -64,3 +64,10 @@ def test_topics_and_schemas_come_from_the_files_and_a_changed_schema_is_not_pass
     messaging(f"schema delete {stream} --yes")
     messaging("schema register-iot-schemas")
     assert messaging(f"schema get {stream}")["fields"][0]["name"] == "number"
+
+
+def test_apply_refuses_a_stacks_cluster(messaging, stream, tmp_path):
+    write_schema(tmp_path, "id")
+
+    assert "pulumi up" in messaging("apply", code=1)["error"]
+    assert messaging(f"topic list {stream}") == []

@@ -172,7 +172,7 @@ def test_a_changing_command_changes_nothing_in_a_dry_run_or_when_declined(site, 
     site.shell(change.before)
     before = everything(site)
 
-    is_refused = command in {"new", "copy-policies", *WITHOUT_STORE}  # a checkout has both
+    is_refused = command in {"apply", "new", "copy-policies", *WITHOUT_STORE}  # not for this checkout
     dry = site.shell(f"messaging --dry-run --yes {line}", check=not is_refused)
 
     assert change.names in json.dumps(dry.json())
