@@ -215,6 +215,8 @@ lock: $(VENV)/.installed ## renew the lock files from pyproject.toml (UPGRADE=ye
 		--python-version $$($(BIN)/python -c 'from messaging.own_image import PYTHON; print(PYTHON)') \
 		--output-file images/python/requirements.lock images/python/requirements.in
 	@$(LOCK) --no-annotate --output-file docs/site/requirements.lock docs/site/requirements.in
+	@for example in examples/quix examples/testcontainers; do \
+		$(LOCK) --no-annotate --output-file $$example/requirements.lock $$example/requirements.in || exit; done
 
 COMMIT ?= origin/main
 release: ## set a new version everywhere (VERSION=1.2.3; COMMIT=the last one of the current version)

@@ -1,10 +1,12 @@
 """The examples' own tests pass in a copy outside the checkout."""
 
 import os
+import re
 import subprocess
 import sys
 
 import pytest
+import yaml
 
 from tests.support import examples, harness
 from tests.support.course import build_node_client
@@ -34,3 +36,10 @@ def test_node_tests_pass_in_a_copy_of_the_postgres_example(tmp_path):
     )
 
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_the_integration_test_names_the_platforms_public_images():
+    pins = yaml.safe_load((harness.ROOT / "images/registry.yaml").read_text())
+    fixture = (harness.ROOT / "examples/testcontainers/conftest.py").read_text()
+
+    assert re.findall(r'_IMAGE", "(.+)"', fixture) == [pins["kafka"], pins["schemaRegistry"]]

@@ -4,6 +4,7 @@ import contextlib
 import os
 import shutil
 import subprocess
+import sys
 
 from confluent_kafka import Consumer, TopicPartition
 
@@ -58,3 +59,13 @@ def committed(stream, group):
     partitions = [TopicPartition(stream.name, number) for number in range(PARTITIONS)]
     with contextlib.closing(Consumer({"bootstrap.servers": stream.brokers, "group.id": group})) as reader:
         return sum(max(partition.offset, 0) for partition in reader.committed(partitions, 30))
+
+
+def environment_of(folder):
+    """Returns a virtual environment with only the packages of an example's lock."""
+    uv = harness.BIN / "uv"
+    venv = folder / ".venv"
+    subprocess.run([uv, "venv", "--quiet", "--python", sys.executable, venv], check=True)
+    install = ["pip", "install", "--quiet", "--require-hashes", "-r", folder / "requirements.lock"]
+    subprocess.run([uv, *install, "--python", venv / "bin/python"], check=True)
+    return venv
