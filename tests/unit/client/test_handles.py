@@ -13,16 +13,20 @@ from messaging.client import Consumer, InvalidMessage, Producer, SettingsError
 from messaging.client.codec import REPLICATION_SECONDS, Codec
 from messaging.client.handle_codec import HandleCodec
 from messaging.client.testing import FakeProducer, deliver, message
+from messaging.languages import SUFFIXES
 from messaging.languages.avro import schema as avro
 from messaging.registry import changes
 from messaging.registry.wire import id_of
+from messaging.streams import schema_history
+from messaging.streams.catalogue import loading
 from tests.fakes import confluent_registry
-from tests.schema_cases.trips import Trips
+from tests.schema_cases.trips import Trips, _avro, _json, _protobuf
 from tests.support import builds
 from tests.support.builds import KINDS, flat, handle_of
 from tests.support.evolution import ID, field, record
 from tests.unit.admin.known import Registry
 from tests.unit.client.conftest import QUICK_GROUP
+from tests.unit.streams.catalogues import ENTRY
 
 DOOR = {"id": "a", "door": "open"}
 OLD, NEW = builds.schemas_of("AVRO", [flat("door"), flat()])
@@ -186,3 +190,22 @@ for definition in {definitions!r}:
     assert result.stdout == "0\n"
     assert result.stderr.startswith("error: t-value:")
     assert "[json]" in result.stderr
+
+
+@pytest.mark.parametrize(("kind", "texts"), [("AVRO", _avro), ("PROTOBUF", _protobuf), ("JSON", _json)])
+def test_the_fake_producer_knows_the_recorded_versions_of_a_shared_type(tmp_path, kind, texts):
+    suffix = SUFFIXES[kind]
+    level = {"compatibility": "NONE"}
+    entry = ENTRY | level | {"key": "string", "value": f"trip{suffix}"}
+    catalogue = {"types": {f"geo{suffix}": level | {"owner": "lab"}}, "streams": {"t": entry}}
+    (tmp_path / "streams.yaml").write_text(json.dumps(catalogue))
+    for number, fields in enumerate((["lat", "lon"], ["lat"]), 1):
+        for file, text in zip(("geo", "trip"), texts("geo", fields)[1:], strict=True):
+            (tmp_path / f"{file}{suffix}").write_text(text)
+        schema_history.record(tmp_path, loading.load(tmp_path).subjects[-1], number)
+    value = {"place": {"lat": 1.5, "lon": 2.5}, "tags": {}}
+    producer = FakeProducer(tmp_path)
+
+    producer.send("t", value, key="k")
+
+    assert producer.messages("t")[0].value == value
