@@ -47,6 +47,7 @@ nav:
       - Devices and MQTT: docs/mqtt.md
       - What devices send: docs/device-payloads.md
       - RabbitMQ for devices: examples/devices/README.md
+      - Typed handles: docs/typed-handles.md
       - Getting data out: docs/data-out.md
       - Your own Pulumi program: docs/components.md
       - An existing Kafka: docs/existing-kafka.md

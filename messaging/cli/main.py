@@ -57,6 +57,7 @@ class _All(Commands):
         "upgrade-metadata": "health",
         "tool": "kafka_tools",
         "docs": "schemas",
+        "generate": "generate",
         "preview-report": "preview_report",
         "ci": "ci",
         "new": "new",

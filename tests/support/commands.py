@@ -75,6 +75,7 @@ CHANGING = {
     "new": Change("another", "checkout", is_idle=True),
     "schema record": Change(names="2.avsc", before=f"{_NEW_FIELD} quality"),
     "docs": Change(names="README.md"),
+    "generate": Change("--python streams.py", "streams.py"),
     "schema docs": Change(names="README.md", before=f"{_NEW_FIELD} accuracy"),
     "import": Change(
         "found --owner shop --write --brokers localhost:9092", "found", before="messaging topic create found"

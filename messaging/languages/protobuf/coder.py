@@ -58,6 +58,11 @@ class ProtobufCoder(Coder):
             field.json_name: field.name for field in self._class.DESCRIPTOR.fields
         }
 
+    @property
+    def descriptor(self) -> Any:
+        """The descriptor of the message that it writes."""
+        return self._class.DESCRIPTOR
+
     def field_of(self, member: str) -> str:
         """JSON may spell a field in camel case, too."""
         return self._by_json_name.get(member, member)
