@@ -90,10 +90,12 @@ check: $(VENV)/.installed ## format, lint, layers and types: what a change must 
 	@.ci/lint-shell
 	@.ci/vet
 
-docs: $(VENV)/.installed ## write all generated pages: commands, configuration keys with their Python types, streams
+docs: $(VENV)/.installed ## write all generated pages: commands, configuration keys with their Python types, streams; and the examples' handles
 	@$(BIN)/python -m messaging.config.reference
 	@$(BIN)/python -m docs.site.commands
 	@$(BIN)/messaging docs
+	@$(BIN)/messaging generate --stream sensor-data --python examples/python/streams.py --typescript examples/node/streams.mts
+	@$(BIN)/messaging generate --stream sensor-data --stream notifications --python examples/fastapi/streams.py
 
 # Its tools have an environment of their own: they read the sources, and import none.
 SITE := build/site-tools

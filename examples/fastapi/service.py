@@ -11,6 +11,7 @@ from functools import partial
 
 from fastapi import FastAPI, HTTPException, status
 from pydantic import BaseModel
+from streams import NOTIFICATIONS, SENSOR_DATA, NotificationInput, SensorData
 
 from messaging.client import (
     Consumer,
@@ -23,7 +24,7 @@ from messaging.client import (
     Unavailable,
 )
 
-READINGS = os.environ.get("READINGS_STREAM", "sensor-data")
+READINGS = os.environ.get("READINGS_STREAM") or SENSOR_DATA
 LIMIT_CELSIUS = 80
 
 log = logging.getLogger(__name__)
@@ -38,20 +39,20 @@ class Reading(BaseModel):
     unit: str
 
 
-async def notify_if_hot(producer: Producer, message: Message) -> None:
+async def notify_if_hot(producer: Producer, message: Message[SensorData]) -> None:
     """Handles a reading. Its offset is committed only after Kafka has the notification."""
     reading = message.value
     if reading["unit"] == "celsius" and reading["value"] > LIMIT_CELSIUS:
         # A reading may be handled twice: the same id lets receivers drop the second notification.
         name = f"urn:too-hot:{reading['sensor_id']}:{reading['timestamp']}"
-        notification = {
+        notification: NotificationInput = {
             "notification_id": uuid.uuid5(uuid.NAMESPACE_URL, name),
             "recipient_id": "on-call",
             "channel": "PUSH",
             "body": f"{reading['sensor_id']} measures {reading['value']} °C",
             "created_at": datetime.now(UTC),
         }
-        await producer.send("notifications", notification)
+        await producer.send(NOTIFICATIONS, notification)
 
 
 @asynccontextmanager

@@ -1,4 +1,4 @@
-"""Routes and handler without a platform. Run pytest in a folder that has the catalogue in schemas/."""
+"""Routes and handler without a platform."""
 
 from functools import partial
 from types import SimpleNamespace
@@ -6,6 +6,7 @@ from types import SimpleNamespace
 import httpx
 import pytest
 from service import app, notify_if_hot
+from streams import SENSOR_DATA
 
 from messaging.client import Health
 from messaging.client.testing import FakeProducer, deliver_async, message
@@ -15,6 +16,10 @@ READING = {"sensor_id": "s1", "timestamp": 1_800_000_000_000, "value": 21.5, "un
 HOT = READING | {"value": 95.0}
 
 
+def readings(*values):
+    return [message(value, topic=SENSOR_DATA) for value in values]
+
+
 @pytest.fixture
 def anyio_backend():
     return "asyncio"
@@ -22,7 +27,7 @@ def anyio_backend():
 
 @pytest.fixture
 def producer():
-    return FakeProducer("schemas")
+    return FakeProducer()
 
 
 @pytest.fixture
@@ -57,14 +62,14 @@ async def test_an_outage_of_kafka_fails_the_readiness_probe_but_restarts_nothing
 
 
 async def test_handler_notifies_only_of_hot_readings(producer):
-    result = await deliver_async(partial(notify_if_hot, producer), [message(READING), message(HOT)])
+    result = await deliver_async(partial(notify_if_hot, producer), readings(READING, HOT))
 
     assert len(result.processed) == 2
     assert [sent.value["body"] for sent in producer.sent] == ["s1 measures 95.0 °C"]
 
 
 async def test_handler_gives_a_repeated_reading_the_same_notification_id(producer):
-    await deliver_async(partial(notify_if_hot, producer), [message(HOT), message(HOT)])
+    await deliver_async(partial(notify_if_hot, producer), readings(HOT, HOT))
 
     first, second = producer.sent
     assert first.value["notification_id"] == second.value["notification_id"]

@@ -4,11 +4,12 @@
  * node examples/node/processor.js
  * messaging dlq list
  */
-const { ErrorHandlingService, InvalidMessage, Kafka, logLevel } = require("../../clients/node");
+const { Consumer, InvalidMessage, Kafka, logLevel } = require("../../clients/node");
 const { given } = require("./options");
 
 const ABSOLUTE_ZERO = -273.15;
 
+/** @param {import("../../clients/node").Message<import("./streams.mts").SensorData>} message */
 function process(message, mended) {
   const { sensor_id, value, unit, metadata } = message.value;
   if (unit === "celsius" && value < ABSOLUTE_ZERO) throw new InvalidMessage(`${value} °C is colder than anything`);
@@ -21,7 +22,8 @@ function process(message, mended) {
 
 async function main() {
   const { topic, brokers, registry, group, mended } = given({ group: "processor", mended: false });
-  const errorHandler = new ErrorHandlingService(new Kafka({ brokers: brokers.split(","), logLevel: logLevel.WARN }), {
+  const consumer = new Consumer(topic, group, (message) => process(message, mended), {
+    kafka: new Kafka({ brokers: brokers.split(","), logLevel: logLevel.WARN }),
     enableDLQ: true,
     enableRetries: true,
     enableCircuitBreaker: true,
@@ -29,7 +31,7 @@ async function main() {
     service: "processor.js",
     consumer: { sessionTimeout: 10_000 },
   });
-  await errorHandler.consume(topic, group, (message) => process(message, mended));
+  await consumer.run();
 }
 
 main();

@@ -9,12 +9,14 @@ import argparse
 import logging
 from functools import partial
 
+from streams import SENSOR_DATA, SensorData
+
 from messaging.client import Consumer, InvalidMessage, Message
 
 ABSOLUTE_ZERO = -273.15
 
 
-def process(message: Message, *, mended: bool = False) -> None:
+def process(message: Message[SensorData], *, mended: bool = False) -> None:
     """Says what it read."""
     reading = message.value
     fault = (reading["metadata"] or {}).get("fault")
@@ -34,7 +36,7 @@ def main() -> None:
     """Reads until it is told to stop."""
     asked = argparse.ArgumentParser(description=__doc__)
     asked.add_argument("--group", default="processor")
-    asked.add_argument("--topic", default="sensor-data")
+    asked.add_argument("--topic", help="another stream of readings than sensor-data")
     asked.add_argument("--brokers", help="else what KAFKA_BOOTSTRAP_SERVERS says, else localhost:9092")
     asked.add_argument("--registry", help="else what SCHEMA_REGISTRY_URL says, else http://localhost:8081")
     asked.add_argument("--mended", action="store_true", help="what always failed works")
@@ -43,7 +45,7 @@ def main() -> None:
     registry = {"url": given.registry} if given.registry else {}
     logging.basicConfig(level=logging.WARNING, format="%(message)s")
     Consumer(
-        given.topic,
+        given.topic or SENSOR_DATA,
         given.group,
         partial(process, mended=given.mended),
         kafka=kafka | {"session.timeout.ms": 10_000},

@@ -9,12 +9,14 @@ Leaving `with` waits until all readings are delivered, and raises an error if on
 import argparse
 import time
 
+from streams import SENSOR_DATA, SensorDataInput
+
 from messaging.client import Producer
 
 UNREADABLE = b"\0\0\0"
 
 
-def reading(number: int, sensor: str) -> dict[str, object]:
+def reading(number: int, sensor: str) -> SensorDataInput:
     """One measurement; of a hundred one is impossible, one fails once, and of a thousand two always fail."""
     fault = "once" if number % 100 == 3 else "always" if number % 500 == 4 else "none"  # noqa: PLR2004
     return {
@@ -32,23 +34,24 @@ def main() -> None:
     asked.add_argument("--readings", type=int, default=1000)
     asked.add_argument("--sensors", type=int, default=97)
     asked.add_argument("--rate", type=float, default=0, help="readings a second; 0 for all at once")
-    asked.add_argument("--topic", default="sensor-data")
+    asked.add_argument("--topic", help="another stream of readings than sensor-data")
     asked.add_argument("--brokers", help="else what KAFKA_BOOTSTRAP_SERVERS says, else localhost:9092")
     asked.add_argument("--registry", help="else what SCHEMA_REGISTRY_URL says, else http://localhost:8081")
     given = asked.parse_args()
     kafka = {"bootstrap.servers": given.brokers} if given.brokers else {}
     registry = {"url": given.registry} if given.registry else {}
+    stream = given.topic or SENSOR_DATA
     with Producer(kafka, registry) as producer:
         for number in range(given.readings):
             sensor = f"sensor-{number % given.sensors}"
             headers = [("number", str(number).encode()), ("from", b"python")]
             if number % 1000 == 1:
-                producer.send_bytes(given.topic, UNREADABLE, sensor.encode(), headers)
+                producer.send_bytes(stream, UNREADABLE, sensor.encode(), headers)
             else:
-                producer.send(given.topic, reading(number, sensor), headers=headers)
+                producer.send(stream, reading(number, sensor), headers=headers)
             if given.rate:
                 time.sleep(1 / given.rate)
-    print(f"{given.readings} readings are in {given.topic}")
+    print(f"{given.readings} readings are in {given.topic or SENSOR_DATA.name}")
 
 
 if __name__ == "__main__":

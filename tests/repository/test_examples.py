@@ -4,12 +4,23 @@ import os
 import re
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 import yaml
 
 from tests.support import examples, harness
 from tests.support.course import build_node_client
+
+
+def test_the_examples_handles_are_those_of_the_catalogue():
+    """After a change of the catalogue or of the generator, run `make docs`."""
+    calls = re.findall(r"\(BIN\)/messaging (generate .*)", (harness.ROOT / "Makefile").read_text())
+    assert calls
+    for call in calls:
+        command = [Path(sys.executable).with_name("messaging"), *call.split(), "--check"]
+        done = subprocess.run(command, cwd=harness.ROOT, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stderr
 
 
 @pytest.mark.parametrize("name", ["fastapi", "postgres"])
