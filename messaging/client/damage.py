@@ -30,10 +30,13 @@ class Source(NamedTuple):
 class DamageGate:
     """Passes the events of one partition up to a damaged batch, and none until they are fetched again."""
 
-    def __init__(self, *, starts_at_beginning: bool) -> None:
-        """`starts_at_beginning` says where the partition is read from if the group has no offset in it."""
+    def __init__(self, *, starts_at_beginning: bool, start: int | None = None) -> None:
+        """`starts_at_beginning` says where the partition is read from if the group has no offset in it.
+
+        A reader without a group gives the offset instead, as `start`.
+        """
         self._starts_at_beginning = starts_at_beginning
-        self._order = OffsetOrder()
+        self._order = OffsetOrder(start)
         self._lowest: int | None = None
         """Where a group without an offset goes back to, if no event has passed yet."""
         self._retry_at: float | None = None
@@ -47,6 +50,11 @@ class DamageGate:
         self.fault = ""
         """Why the partition's leader does not say where its log ends."""
         self._has_warned = False
+
+    @property
+    def next(self) -> int | None:
+        """The offset after all that has passed."""
+        return self._order.next
 
     @property
     def is_closed(self) -> bool:

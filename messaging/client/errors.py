@@ -24,6 +24,10 @@ class Unavailable(MessagingError):
     """
 
 
+class StaleTable(Unavailable):
+    """A table has not caught up, or has fallen behind. A handler's message waits for it without a limit."""
+
+
 class Unreadable(MessagingError):
     """The bytes do not match any schema: the message goes to ``poison`` without retries."""
 
@@ -46,6 +50,10 @@ class SettingsError(MessagingError):
         super().__init__(*args)
         if sys.excepthook is sys.__excepthook__:
             sys.excepthook = _print_without_traceback
+
+
+class BrokenTable(SettingsError):
+    """A table reads no more. If a handler raises this, its consumer ends, and the message is read again."""
 
 
 def _print_without_traceback(

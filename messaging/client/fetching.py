@@ -2,12 +2,12 @@
 
 import logging
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from typing import Any, Protocol
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
-from messaging.client.damage import Source
-from messaging.client.partition import PARTITION_END, Partition, Partitions
+from messaging.client.damage import DamageGate, Source
+from messaging.client.partition import PARTITION_END
 from messaging.kafka.damaged_batches import is_damage
 from messaging.kafka.offset_order import runs
 
@@ -22,6 +22,26 @@ _FATAL_ERRORS = (
     KafkaError.INVALID_GROUP_ID,
     KafkaError.INVALID_SESSION_TIMEOUT,
 )
+
+
+class Receiver(Protocol):
+    """A partition of a consumer or of a table, as `Partition` documents it."""
+
+    gate: DamageGate
+    paused: bool
+
+    @property
+    def has_room(self) -> bool:
+        """Whether a paused partition is worth fetching again."""
+
+    def holds(self) -> bool:
+        """Whether it is full."""
+
+    def put(self, records: list[Any], /) -> None:
+        """Takes fetched records, or an end-of-partition event."""
+
+
+type Partitions = Mapping[tuple[str, int], Receiver]
 
 
 def hand_out(
@@ -59,7 +79,7 @@ def pause_or_resume(consumer: Any, partitions: Partitions, brokers: Mapping[tupl
         _pause_or_resume(consumer, topic_partition, partition)
 
 
-def _pause_or_resume(consumer: Any, topic_partition: tuple[str, int], partition: Partition) -> None:
+def _pause_or_resume(consumer: Any, topic_partition: tuple[str, int], partition: Receiver) -> None:
     if not partition.paused:
         if partition.holds() or partition.gate.is_closed:
             _call_twice(consumer.pause, topic_partition)

@@ -9,7 +9,14 @@ from collections.abc import Iterator
 from contextlib import suppress
 from http import HTTPStatus
 
-from messaging.client.errors import InvalidMessage, Unavailable, Unprocessable, Unreadable
+from messaging.client.errors import (
+    BrokenTable,
+    InvalidMessage,
+    StaleTable,
+    Unavailable,
+    Unprocessable,
+    Unreadable,
+)
 from messaging.registry.client import RegistryError
 
 Classes = tuple[type[Exception], ...]
@@ -78,6 +85,11 @@ def is_timeout(error: BaseException) -> bool:
 def is_rate_limit(error: BaseException) -> bool:
     """Whether the error is HTTP 429. The message is then not at fault, even if other messages succeed."""
     return any(_status(inner) == HTTPStatus.TOO_MANY_REQUESTS for inner in _chain(error))
+
+
+def of_table(error: BaseException) -> StaleTable | BrokenTable | None:
+    """The failure of a table behind this error. The message is then not at fault."""
+    return next((inner for inner in _chain(error) if isinstance(inner, StaleTable | BrokenTable)), None)
 
 
 def decisive(error: BaseException, outages: Classes) -> BaseException:

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 from messaging.client import letters, outages, tracebacks
 from messaging.client.breaker import Breaker
 from messaging.client.codec import UncompilableError
-from messaging.client.errors import Abandoned, InvalidMessage, SettingsError
+from messaging.client.errors import Abandoned, BrokenTable, InvalidMessage, SettingsError
 from messaging.client.message import Message
 from messaging.client.rules import Event, Rules, backoff
 from messaging.registry.client import RegistryError
@@ -180,6 +180,8 @@ class Steps:
         error = failure.error
         if tries.final:
             return self._give_up(records[0], error, tries)
+        if isinstance(broken := outages.of_table(error), BrokenTable):
+            raise Abandoned from broken
         if isinstance(error, UncompilableError):
             if failure.unread:  # the messages before it are finished first
                 return self._split(records, failure)
@@ -213,7 +215,7 @@ class Steps:
         return f"{reason_of(failure.error)} (the outage: {reason_of(outage)})"
 
     def _must_wait(self, failure: Failure, worked_before: int | None) -> bool:
-        if isinstance(failure.error, RegistryError):
+        if isinstance(failure.error, RegistryError) or outages.of_table(failure.error):
             return True
         # if the service works for other messages, the fault is in these
         works_for_others = worked_before not in (None, self._work.breaker.worked)

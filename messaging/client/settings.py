@@ -161,6 +161,16 @@ def consumer(kafka: Mapping[str, Any], group: str) -> dict[str, Any]:
     return CONSUMER | fetches | metadata | shared | own | FIXED | {"group.id": group}
 
 
+def table(kafka: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the settings for a table's consumer, which neither joins a group nor commits.
+
+    librdkafka still needs a group's name, and looks for its coordinator. Kafka logs each refusal of that.
+    """
+    user = kafka.get("sasl.username") or kafka.get("client.id") or "messaging"
+    own = {"enable.auto.commit": False, "auto.offset.reset": "error", "isolation.level": "read_committed"}
+    return consumer(kafka, kafka.get("group.id") or f"{user}-table") | own
+
+
 def other_group(kafka: Mapping[str, Any], group: str) -> str:
     """The error message if `group.id` names another consumer group; otherwise empty."""
     if kafka.get("group.id") in (None, group):

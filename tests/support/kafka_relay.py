@@ -32,7 +32,7 @@ class KafkaRelay(Relay):
             self._open.add(client)
             delivering.start()
             with contextlib.suppress(OSError):
-                while True:  # Kafka, too, handles a connection's requests one after another
+                while not self._is_away:  # Kafka, too, handles a connection's requests one after another
                     response = self._respond(_receive(client), broker)
                     responses.put((time.monotonic() + self._latency, response))
             responses.put(None)

@@ -137,6 +137,12 @@ export class Codec {
     }
   }
 
+  /** A fetched schema that reads exactly another one's fields, without logical types; undefined if `fetch` has not found it. */
+  async exactly(id: number): Promise<Coder | undefined> {
+    const found = this.#schemas.has(id) ? await this.#registry.byId(id) : undefined;
+    return found && this.#usable(found, { isLogical: false, isExact: true });
+  }
+
   #knowsKey(topic: string, id: number): boolean {
     if (!id) return true;
     const newest = this.#newest.get(this.#keySubject(topic));

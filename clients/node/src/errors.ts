@@ -16,6 +16,9 @@ export class Unprocessable extends Named {}
 /** What the handler needs is away: the message waits for it, and an outage makes no dead letters. */
 export class Unavailable extends Named {}
 
+/** A table has not caught up, or has fallen behind. A handler's message waits for it without a limit. */
+export class StaleTable extends Unavailable {}
+
 /** No schema explains the bytes: at once a dead letter of the class `poison`. */
 export class Unreadable extends Named {}
 
@@ -39,6 +42,9 @@ export class SettingsError extends Named {
     this.stack = `${this.name}: ${message}`;
   }
 }
+
+/** A table reads no more. If a handler throws this, its consumer ends, and the message is read again. */
+export class BrokenTable extends SettingsError {}
 
 /** Ends the consumer with its cause, and leaves the message unprocessed. */
 export class Fatal extends Error {

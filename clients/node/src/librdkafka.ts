@@ -70,6 +70,7 @@ export interface KafkaConsumer extends Client {
   subscribe(topics: string[]): void;
   unsubscribe(): void;
   assignments(): TopicPartition[];
+  assignmentLost(): boolean;
   consume(most: number, done: Done<Consumed[]>): void;
   setDefaultConsumeTimeout(milliseconds: number): void;
   pause(places: TopicPartition[]): void;
@@ -86,8 +87,18 @@ export interface KafkaConsumer extends Client {
   incrementalAssign(places: TopicPartition[]): void;
   incrementalUnassign(places: TopicPartition[]): void;
 }
+interface Description {
+  name: string;
+  error?: KafkaError;
+  topicId: { base64: string };
+  partitions: { partition: number; leader?: { host: string; port: number } | null }[];
+}
+interface Listed extends Required<TopicPartition> {
+  error?: KafkaError;
+}
 interface Admin {
-  describeTopics(topics: string[], options: object, done: Done<{ name: string; error?: KafkaError }[]>): void;
+  describeTopics(topics: string[], options: object, done: Done<Description[]>): void;
+  listOffsets(places: object[], options: object, done: Done<Listed[]>): void;
 }
 interface Binding {
   Producer: new (settings: Settings) => Producer;
@@ -262,6 +273,20 @@ export async function errorsOf(consumer: KafkaConsumer, topics: string[], timeou
   ).catch(() => []);
   const codes = new Map(described.map(({ name, error }) => [name, error?.code]));
   return new Map(topics.map((topic) => [topic, codes.get(topic)]));
+}
+
+/** Asks a random broker about a topic. The consumer must be connected. */
+export async function describe(consumer: KafkaConsumer, topic: string, timeout: number): Promise<Description> {
+  return (await answer<Description[]>((done) => admins.get(consumer)!.describeTopics([topic], { timeout }, done)))[0]!;
+}
+
+/** The offset of each partition at a timestamp, whatever transactions are open. Rejects unless all leaders answer. */
+export async function offsetsAt(consumer: KafkaConsumer, places: TopicPartition[], timestamp: number, timeout: number): Promise<Map<number, number>> {
+  const asked = places.map((place) => ({ ...place, offset: { timestamp } }));
+  const listed = await answer<Listed[]>((done) => admins.get(consumer)!.listOffsets(asked, { timeout }, done));
+  const failed = listed.find(({ error, offset }) => error ?? offset < 0);
+  if (failed) throw new Error(failed.error?.message ?? `partition ${failed.partition} has no leader`);
+  return new Map(listed.map(({ partition, offset }) => [partition, offset]));
 }
 
 function answer<Result>(ask: (done: Done<Result>) => void): Promise<Result> {

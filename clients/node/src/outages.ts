@@ -1,6 +1,6 @@
 /** Tells an outage from a fault of the message, by a handler's error and the errors inside it. */
 
-import { InvalidMessage, RegistryError, Unavailable, Unprocessable, Unreadable } from "./errors";
+import { BrokenTable, InvalidMessage, RegistryError, StaleTable, Unavailable, Unprocessable, Unreadable } from "./errors";
 
 const MOST_ERRORS = 1000;
 const TOO_MANY_REQUESTS = 429;
@@ -54,6 +54,11 @@ export function isTimeout(error: unknown): boolean {
 /** Whether a service asks for fewer requests. That it serves others says nothing about this message. */
 export function isRateLimit(error: unknown): boolean {
   return chain(error).some((inner) => statusOf(inner) === TOO_MANY_REQUESTS);
+}
+
+/** The failure of a table behind this error. The message is then not at fault. */
+export function ofTable(error: unknown): StaleTable | BrokenTable | undefined {
+  return chain(error).find((inner) => inner instanceof StaleTable || inner instanceof BrokenTable);
 }
 
 /** Whether another attempt is useless. */

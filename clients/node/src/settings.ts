@@ -5,7 +5,7 @@ import type { Kafka } from "kafkajs";
 import { readPem } from "./login/authorities";
 import { REFRESH, REFRESH_MS } from "./cutOffBroker";
 import { SettingsError } from "./errors";
-import { FIXED, refuseIgnored } from "./ignored";
+import { FIXED, refuseIgnored, textOf } from "./ignored";
 import { isKafka, settingsOf } from "./kafkajs";
 import { type Log, createClient } from "./librdkafka";
 import { BEARER_SETTINGS, bearerOf, type BearerSettings, OAUTH_SETTINGS } from "./login/oauthSettings";
@@ -180,6 +180,16 @@ export function ofConsumer(kafka: Settings, group: string): Settings {
   const fetches = "message.max.bytes" in kafka ? {} : FETCHES;
   const metadata = REFRESH in kafka ? {} : METADATA;
   return { ...CONSUMER, ...TIMEOUTS, ...fetches, ...metadata, ...classic, ...kafka, ...FIXED, "group.id": group };
+}
+
+/**
+ * A table's consumer neither joins a group nor commits. librdkafka still needs a group's name, and looks for its
+ * coordinator: Kafka logs each refusal of that. A table's other requests wait behind the running fetch.
+ */
+export function ofTable(kafka: Settings): Settings {
+  const group = textOf(kafka["group.id"]) || `${textOf(kafka["sasl.username"] ?? kafka["client.id"]) || "messaging"}-table`;
+  const own = { "enable.auto.commit": false, "auto.offset.reset": "error", "isolation.level": "read_committed" };
+  return { "fetch.wait.max.ms": 100, ...ofConsumer(kafka, group), ...own };
 }
 
 function addressed(given: Partial<RegistrySettings & RegistryAddress>): RegistrySettings {

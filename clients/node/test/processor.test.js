@@ -4,7 +4,7 @@ const { test } = require("node:test");
 const { setImmediate: nextTurn } = require("node:timers/promises");
 const { runInNewContext } = require("node:vm");
 
-const { ErrorHandlingService, InvalidMessage, RegistryError, Unavailable } = require("../dist");
+const { ErrorHandlingService, InvalidMessage, RegistryError, StaleTable, Unavailable } = require("../dist");
 const { Breaker } = require("../dist/consuming/breaker");
 const { BATCH_BYTES } = require("../dist/consuming/collector");
 const { Unreadable } = require("../dist/errors");
@@ -163,6 +163,10 @@ test("retries with a list of delays repeat the last", async () => {
 
 test("an outage that begins during a delay does not use up the last attempt", async () => {
   assert.equal((await pausesFor([new Unavailable("down"), failure()], { attempts: 2, retryDelayMs: 60_000 })).length, 2);
+});
+
+test("a message waits for a stale table, though the handler succeeds for others", async () => {
+  assert.equal((await pausesFor(Array(9).fill(new StaleTable("it is behind")))).length, 9);
 });
 
 test("an outage of one message alone uses up its attempts, but a rate limit does not", async () => {

@@ -16,6 +16,7 @@ ON_A_RUNNING_PLATFORM = {
     "in_flight": "--rounds 1 --seconds 0.1 --bursts 100",
     "languages": "--rounds 1 --records 100",
     "message_size": "--seconds 0.1",
+    "table": "--rounds 1 --keys 100",
 }
 ON_THEIR_OWN_DEVELOPMENT_PLATFORM = {
     "bridge": "--rounds 1 --each 1",

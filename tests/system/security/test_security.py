@@ -2,6 +2,7 @@
 
 import json
 import subprocess
+import sys
 
 import pytest
 import yaml
@@ -140,6 +141,26 @@ def complaints(platform):
 @harness.needs("node", "npm")
 def test_both_clients_log_in_with_settings_from_the_environment(secured):
     assert complaints(secured) == []
+
+
+@harness.needs("node", "npm")
+@pytest.mark.parametrize(
+    "program", [(sys.executable, "table.py"), ("node", "table.js")], ids=["python", "node"]
+)
+def test_a_table_needs_only_the_right_to_consume(secured, program):
+    build_node_client()
+    printed = secured.command("messaging", "client-config", "--for", "env", "--user", "alerting").out
+    done = subprocess.run(
+        ["sh", "-euc", f'{printed}\nexec "$@"', "sh", *program],
+        input=f'["open", "{STREAM}", {{}}]\n["wait"]\n["close"]\n',
+        cwd=harness.ROOT / "tests" / "applications",
+        capture_output=True,
+        text=True,
+        timeout=100,
+        check=False,
+    )
+
+    assert [json.loads(line) for line in done.stdout.splitlines()] == [{"result": None}] * 3, done.stderr
 
 
 def test_kafkas_own_tools_log_in_as_printed(secured):

@@ -10,7 +10,7 @@ from urllib.error import URLError
 import aiohttp
 import pytest
 
-from messaging.client import Consumer, InvalidMessage, SettingsError, Unavailable
+from messaging.client import Consumer, InvalidMessage, SettingsError, StaleTable, Unavailable
 from messaging.client.batches import BATCH_BYTES
 from messaging.client.breaker import Breaker
 from messaging.client.processor import Processor, Work
@@ -124,6 +124,10 @@ def test_retries_with_a_list_of_delays_repeat_the_last():
 
 def test_an_outage_that_begins_during_a_delay_does_not_use_up_the_last_attempt():
     assert len(pauses_for([ConnectionError(), ValueError()], attempts=2, retry_delay=60)) == 2
+
+
+def test_a_message_waits_for_a_stale_table_though_the_handler_succeeds_for_others():
+    assert len(pauses_for([StaleTable("it is behind")] * 9)) == 9
 
 
 def test_an_outage_of_one_message_alone_uses_up_its_attempts_but_a_rate_limit_does_not():

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { NO_OFFSET } from "./commitPace";
 import { nameOf } from "./fetching";
 import type { Vitals } from "./health";
+import type { Hooks } from "./hooks";
 import type { Commit, KafkaConsumer, Log, TopicPartition } from "../librdkafka";
 import type { NotingCommits } from "../byKey/notingCommits";
 import { type AssignedPartition, Partition } from "./partition";
@@ -17,6 +18,8 @@ interface Change {
   isRevoked: boolean;
   places: TopicPartition[];
   isReady: boolean;
+  /** Whether the application is prepared for the messages of assigned partitions. */
+  mayRead: boolean;
 }
 
 /** What an assignment needs of its reader. */
@@ -24,9 +27,12 @@ interface Member {
   settings: Settings;
   log: Log;
   vitals: Vitals;
+  hooks: Hooks;
   /** How long a partition that goes elsewhere waits for its handler. */
   patienceMs: number;
   isStopping(): boolean;
+  /** Whether other members may have its partitions already. */
+  isLost(): boolean;
   create(place: TopicPartition, inherited: Progress | undefined): AssignedPartition;
   /** Hears that a change can be carried out. */
   wake(): void;
@@ -42,41 +48,66 @@ export class Assignment {
   /** Whether the consumer has partitions whose offsets it could not get, and so must be replaced. */
   isUnread = false;
   readonly #changes: Change[] = [];
+  /** The partitions that were left, and whose last call of the handler has ended. */
+  readonly #ended = new WeakSet<AssignedPartition>();
+  /** Whether the consumer is about to close, and so takes no further partition. */
+  #isLeaving = false;
 
   constructor(private readonly member: Member) {}
 
   /** Takes a rebalance event. Revoked partitions wait for their current messages, or another member would process them at the same time. */
   noteChange(isRevoked: boolean, places: TopicPartition[]): void {
     const { member } = this;
-    const change = { isRevoked, places, isReady: false };
+    const change = { isRevoked, places, isReady: false, mayRead: false };
     this.#changes.push(change);
-    if (!isRevoked) {
-      member.vitals.noteMember();
-      member.wake();
-      return;
-    }
-    const leaving = places.map((place) => this.partitions.get(nameOf(place))?.leave() ?? Promise.resolve());
-    const isTooLong = sleep(member.patienceMs, true, { ref: false });
-    void Promise.race([Promise.all(leaving), isTooLong]).then((ended) => {
-      if (ended === true) member.log(4, "a partition goes before its handler has ended: its message will be processed again");
+    const goOn = (): void => {
       change.isReady = true;
       member.wake();
+    };
+    if (!isRevoked) {
+      member.vitals.noteMember();
+      void member.hooks.assign(this.#isLeaving ? [] : places).then((isPrepared) => {
+        change.mayRead = isPrepared;
+        goOn();
+      });
+      return;
+    }
+    const leaving = places.flatMap((place) => this.partitions.get(nameOf(place)) ?? []).map((partition) => this.#leave(partition));
+    const isTooLong = sleep(member.patienceMs, true, { ref: false });
+    void Promise.race([Promise.all(leaving), isTooLong]).then(async (ended) => {
+      if (ended === true) member.log(4, "a partition goes before its handler has ended: its message will be processed again");
+      await this.release(places);
+      goOn();
+    });
+  }
+
+  /** Calls the application's hook for partitions that were left; by default, for all. */
+  release(places?: TopicPartition[]): Promise<void> {
+    return this.member.hooks.revoke(places, (place) => {
+      const partition = this.partitions.get(nameOf(place));
+      return this.member.isLost() || (partition !== undefined && (partition.isDeleted || !this.#ended.has(partition)));
     });
   }
 
   /** Between two questions for records, so that none from before a change comes after it. `waits` for handlers, or not. */
   async carryOut(consumer: KafkaConsumer, waits: boolean): Promise<void> {
     for (let change = this.#changes[0]; change; change = this.#changes[0]) {
-      if (change.isRevoked && waits && !change.isReady) return;
+      if (waits && !change.isReady) return;
       if (change.isRevoked) this.#revoke(consumer, change.places);
-      else await this.#assign(consumer, change.places);
+      else await this.#assign(consumer, change);
       this.#changes.shift();
     }
   }
 
   /** Begins no further record, and resolves when those at hand are done. */
   async leave(): Promise<void> {
-    await Promise.all([...this.partitions.values()].map((partition) => partition.leave()));
+    this.#isLeaving = true;
+    await Promise.all([...this.partitions.values()].map((partition) => this.#leave(partition)));
+  }
+
+  async #leave(partition: AssignedPartition): Promise<void> {
+    await partition.leave();
+    this.#ended.add(partition);
   }
 
   /** Forgets what a closed consumer had. */
@@ -84,7 +115,7 @@ export class Assignment {
     this.partitions.clear();
     this.notes?.keep(this.partitions);
     this.#changes.length = 0;
-    this.isUnread = false;
+    this.isUnread = this.#isLeaving = false;
   }
 
   /** Gives librdkafka the offsets to commit, or withdraws them. */
@@ -120,19 +151,19 @@ export class Assignment {
     else consumer.unassign();
   }
 
-  async #assign(consumer: KafkaConsumer, places: TopicPartition[]): Promise<void> {
+  async #assign(consumer: KafkaConsumer, { places, mayRead }: Change): Promise<void> {
     const { member } = this;
     const commits = await commitsFor(consumer, places, () => member.isStopping(), (error) => this.#noteFault(error));
     // librdkafka waits for an assignment, also if nobody takes its records, or stores an offset.
     let starts: TopicPartition[] = places.map((place) => ({ ...place, offset: END }));
-    if (commits && !member.isStopping()) {
+    if (commits && mayRead && !this.#isLeaving) {
       member.vitals.noteUnread("");
       for (const { topic, partition, offset, metadata } of commits) {
         const place = { topic, partition };
         this.partitions.set(nameOf(place), member.create(place, offset >= 0 ? readNote(offset, metadata) : undefined));
       }
       starts = startsOf(commits, member.settings, this.counts);
-    } else {
+    } else if (!commits) {
       this.isUnread = true;
     }
     // A partition that was paused when it was revoked returns paused. Resume it before the assignment: afterwards, the

@@ -72,7 +72,16 @@ export class DamageGate {
     private readonly place: TopicPartition,
     private readonly log: Log,
     private readonly startsAtBeginning = true,
-  ) {}
+    /** Where a reader without a group begins. */
+    start?: number,
+  ) {
+    this.#order.next = start;
+  }
+
+  /** The offset after all that has passed. */
+  get next(): number | undefined {
+    return this.#order.next;
+  }
 
   /** Whether the partition waits for its next try. */
   get isClosed(): boolean {

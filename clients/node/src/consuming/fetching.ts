@@ -10,6 +10,9 @@ import type { Header, KafkaError, Rec } from "../transport";
 const BATCH = 500;
 const NONE: Header[] = [];
 
+/** A partition of a consumer or of a table. */
+export type Receiver = Pick<AssignedPartition, "place" | "gate" | "isPaused" | "isFull" | "hasRoom" | "add"> & Partial<Pick<AssignedPartition, "checkEnd" | "reachEnd">>;
+
 export interface Received {
   records: Consumed[];
   /** It came after the records. */
@@ -44,7 +47,7 @@ export async function handOut(
   consumer: KafkaConsumer,
   records: Consumed[],
   ends: Required<TopicPartition>[],
-  partitions: Map<string, AssignedPartition>,
+  partitions: ReadonlyMap<string, Receiver>,
 ): Promise<void> {
   // librdkafka gives many of a partition in a row.
   const rows: Rec[][] = [];
@@ -55,7 +58,7 @@ export async function handOut(
     const { topic, partition, offset, timestamp, key, value, headers } = record;
     rows.at(-1)!.push({ topic, partition, offset, timestamp, key, value, headers: headers ? pairs(headers) : NONE });
   }
-  const admit = async (partition: AssignedPartition | undefined, row: Rec[], isCut: boolean): Promise<void> => {
+  const admit = async (partition: Receiver | undefined, row: Rec[], isCut: boolean): Promise<void> => {
     const passed = await partition?.gate.admit(row, consumer, isCut);
     if (passed?.length) partition?.add(passed);
   };
@@ -68,26 +71,26 @@ export async function handOut(
   for (const row of rows) await admit(partitions.get(nameOf(row[0]!)), row, records.length >= BATCH && row === rows.at(-1));
   for (const end of ends) {
     const partition = partitions.get(nameOf(end));
-    if (partition?.gate.admitEnd(end.offset)) partition.reachEnd(end.offset);
+    if (partition?.gate.admitEnd(end.offset)) partition.reachEnd?.(end.offset);
   }
 }
 
 /** Passes an error about a damaged batch to the partition that has waited longest for one. */
-export function handOutDamage(error: KafkaError, partitions: Map<string, AssignedPartition>): void {
+export function handOutDamage(error: KafkaError, partitions: ReadonlyMap<string, Receiver>): void {
   const gates = [...partitions.values()].map(({ gate }) => gate);
   const first = Math.min(...gates.map(({ approachesSince }) => approachesSince));
   gates.find(({ approachesSince }) => approachesSince === first)?.noteError(error);
 }
 
 /** Pauses a partition that is full or waits at a damaged batch. Resumes it afterwards. */
-export function pauseOrResume(consumer: KafkaConsumer, partition: AssignedPartition): void {
+export function pauseOrResume(consumer: KafkaConsumer, partition: Receiver): void {
   const { isClosed } = partition.gate;
   if (!partition.isPaused && (isClosed || partition.isFull)) setPaused(consumer, partition, true);
   else if (partition.isPaused && !isClosed && partition.hasRoom) setPaused(consumer, partition, false);
 }
 
 /** Asks twice: librdkafka drops such a call without an error if a rebalance begins at the same moment. */
-function setPaused(consumer: KafkaConsumer, partition: AssignedPartition, isPaused: boolean): void {
+function setPaused(consumer: KafkaConsumer, partition: Receiver, isPaused: boolean): void {
   const method = isPaused ? "pause" : "resume";
   consumer[method]([partition.place]);
   consumer[method]([partition.place]);

@@ -3,11 +3,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Breaker } from "./breaker";
-import { Fatal, InvalidMessage, RegistryError, SettingsError } from "../errors";
+import { BrokenTable, Fatal, InvalidMessage, RegistryError, SettingsError } from "../errors";
 import { Uncompilable } from "../language";
 import { isForAnother, isQueue, letter, queueOf } from "../letters";
 import { Message } from "./message";
-import { decisive, isPermanent, isRateLimit, isTimeout, outageIn, outageText } from "../outages";
+import { decisive, isPermanent, isRateLimit, isTimeout, ofTable, outageIn, outageText } from "../outages";
 import type { Decoder } from "./reading";
 import { finished } from "../results";
 import type { Event, Rules } from "./rules";
@@ -128,13 +128,15 @@ export class Processor {
     const first = records[0]!;
     const { error } = failure;
     if (error instanceof Fatal) throw error.cause;
+    const tableError = ofTable(error);
+    if (tableError instanceof BrokenTable) throw tableError;
     if (error instanceof Uncompilable) {
       if (failure.unread) return this.#split(records, failure, gone); // the messages before it are finished first
       throw new SettingsError(`stopped at ${first.topic} ${first.partition}:${first.offset}: ${error.message}`);
     }
     // Once it works for others while it fails for this message, it is the message.
     const isOther = this.work.alwaysWait || tries.worked === undefined || tries.worked === breaker.worked;
-    const isWaiting = error instanceof RegistryError || (failure.isOutage && (isOther || isRateLimit(error)));
+    const isWaiting = error instanceof RegistryError || tableError !== undefined || (failure.isOutage && (isOther || isRateLimit(error)));
     if (records.length > 1 && tries.failures >= BATCH_REPEATS && isTimeout(error)) return this.#split(records, failure, gone);
     let delayMs = delay(tries.failures++);
     if (!isWaiting) {

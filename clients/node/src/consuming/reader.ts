@@ -11,6 +11,7 @@ import { CutOffWatcher, REFRESH } from "../cutOffBroker";
 import { CORRUPT_MESSAGE, DamageGate, fetchIn, isDamage, RUNBOOK } from "./damage";
 import { handOut, handOutDamage, nameOf, pauseOrResume, receive } from "./fetching";
 import { type Health, Vitals } from "./health";
+import { type HookOptions, Hooks } from "./hooks";
 import { KeyedPartition } from "../byKey/keyedPartition";
 import { BrokerWatcher } from "../knownBrokers";
 import * as librdkafka from "../librdkafka";
@@ -88,6 +89,7 @@ export class LibrdkafkaReader implements Reader {
     private readonly settings: Settings,
     private readonly log: Log,
     private readonly stopTimeoutMs = STOP_MS,
+    hooks: HookOptions = {},
   ) {
     this.#consumer = this.#createConsumer();
     this.#cutOff = new CutOffWatcher(Number(settings[REFRESH]));
@@ -98,8 +100,10 @@ export class LibrdkafkaReader implements Reader {
       settings,
       log,
       vitals: this.#vitals,
+      hooks: new Hooks(hooks, this.#patienceMs, this.#fail),
       patienceMs: this.#patienceMs,
       isStopping: () => this.#stopping !== undefined,
+      isLost: () => this.#consumer.isConnected() && this.#consumer.assignmentLost(),
       create: (place, inherited) => this.#createPartition(place, inherited),
       wake: () => this.#news.give(),
       complain: (error) => this.#complain(error),
@@ -190,6 +194,10 @@ export class LibrdkafkaReader implements Reader {
     if (!(await endsBefore(this.deadline - LEAVE_MS, this.#assignment.leave()))) {
       this.isAbandoned = true;
       this.log(4, "the consumer stops before its handler has ended: that message will be processed again");
+    }
+    if (!(await endsBefore(this.deadline - LEAVE_MS / 2, this.#assignment.release()))) {
+      this.isAbandoned = true;
+      this.log(4, "the consumer stops before onAssign or onRevoke has ended");
     }
     if (!(await endsBefore(this.deadline, this.#close()))) {
       this.isAbandoned = true;
@@ -324,6 +332,7 @@ export class LibrdkafkaReader implements Reader {
   async #reconnect(): Promise<void> {
     for (const reason of this.#replacementReasons) this.log(4, `${reason}, and another consumer takes over`);
     await this.#assignment.leave();
+    await this.#assignment.release();
     await this.#disconnect();
     this.#replacementReasons.clear();
     this.#assignment.clear();

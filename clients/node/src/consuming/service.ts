@@ -7,6 +7,7 @@ import { Codec } from "../codec";
 import { RegistryError, SettingsError } from "../errors";
 import { isInStoppingHandler, tracked } from "./handlerCalls";
 import { type Health, notAlive, notReady, worstOf } from "./health";
+import { HOOK_OPTIONS, type HookOptions, hooksOf, notHooks } from "./hooks";
 import { CONSUMER_OPTIONS, ofConsumer as translated } from "../kafkajs";
 import { Unusable } from "../language";
 import { queuesOf, streamOf } from "../letters";
@@ -30,7 +31,7 @@ import { LibrdkafkaWriter } from "../sending/writer";
 /** What a registry answers to a login that it refuses. */
 const DENIED = new Set([401, 403]);
 
-export interface Options extends RuleOptions {
+export interface Options extends RuleOptions, HookOptions {
   schemaRegistry?: RegistrySettings | RegistryAddress;
   /**
    * Gives the handler each value as a Buffer, and never asks the registry. A topic that has neither schema nor dead
@@ -50,7 +51,7 @@ export interface Options extends RuleOptions {
 
 const DEFAULTS = { logicalTypes: false, plain: false, stopTimeoutMs: STOP_MS };
 const HEALTH_DEFAULTS = { stalledAfterMs: 60_000 };
-export const OPTIONS = [...RULE_OPTIONS, ...Object.keys(DEFAULTS), "schemaRegistry", "consumer"];
+export const OPTIONS = [...RULE_OPTIONS, ...HOOK_OPTIONS, ...Object.keys(DEFAULTS), "schemaRegistry", "consumer"];
 
 export class ErrorHandlingService {
   readonly #options: Options;
@@ -132,7 +133,7 @@ export class ErrorHandlingService {
       const kafka = { ...(rules.service && { "client.id": rules.service }), ...given };
       const codec = new Reading(new Codec(registry, undefined, logicalTypes, this.#stopped.signal), plain, streams);
       letters = rules.enableDLQ ? new LibrdkafkaWriter(ofLetters(kafka), log) : undefined;
-      reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log, stopTimeoutMs);
+      reader = new LibrdkafkaReader(ofConsumer({ ...kafka, ...translated(consumer) }, groupId), log, stopTimeoutMs, hooksOf(this.#options, this.#stopped.signal));
       const absent = new Set<string>();
       const traced = tracedIf(this.#options.tracing, handling, groupId);
       const take = takerOf({ ...rules, ...traced, codec, letters, absent, breaker: this.#breaker, group: groupId }, batches, rules.breaker);
@@ -225,7 +226,7 @@ function takerOf(work: Work, batches: BatchOptions, outages: number): Take | Tak
 }
 
 export function notServiceOptions(options: Options): string | undefined {
-  return notLike(options, DEFAULTS) ?? notRules(options) ?? notOptions("the option consumer", options.consumer ?? {}, CONSUMER_OPTIONS);
+  return notLike(options, DEFAULTS) ?? notRules(options) ?? notHooks(options) ?? notOptions("the option consumer", options.consumer ?? {}, CONSUMER_OPTIONS);
 }
 
 export function topicFaults(streams: Stream[], groupId: string): string[] {

@@ -9,10 +9,11 @@ const CLEANUP_MS = 500;
 /** A timer for longer would fire at once. */
 const LONGEST_MS = 2 ** 31 - 1;
 
-/** Resolves to whether `work` has ended before `deadline`, a time of `performance.now`. */
-export async function endsBefore(deadline: number, work: Promise<unknown> | undefined): Promise<boolean> {
+/** Resolves to whether `work` has ended before `deadline`, a time of `performance.now`. The wait `keepsAlive` the process, or not. */
+export async function endsBefore(deadline: number, work: Promise<unknown> | undefined, { keepsAlive = true } = {}): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<boolean>((resolve) => (timer = setTimeout(resolve, millisecondsUntil(deadline), false)));
+  if (!keepsAlive) timer?.unref();
   try {
     return await Promise.race([Promise.resolve(work).then(() => true), late]);
   } finally {

@@ -41,6 +41,9 @@ export interface FakeOptions {
   logicalTypes?: boolean;
 }
 
+/** What a FakeProducer has in the place of brokers and registry. Only the test kit itself uses it. */
+export const platforms = new WeakMap<FakeProducer, Pick<FakeTopics, "catalogue" | "recordsOf">>();
+
 /** A Producer that connects to nothing. It checks messages, and rejects, as the real one does. */
 export class FakeProducer extends Producer {
   /** The accepted messages, in the order of the calls. Await `send` or `close` before you read it. */
@@ -61,6 +64,7 @@ export class FakeProducer extends Producer {
     const topics = new FakeTopics(new Catalogue(folder, document), document && limitsOf(document));
     super(new Parts(new Codec(topics.catalogue), topics) as unknown as Settings, ofProducer);
     this.#topics = topics;
+    platforms.set(this, topics);
     this.#hasCatalogue = document !== undefined;
     this.#codec = new Codec(topics.catalogue, undefined, logicalTypes);
   }

@@ -1,0 +1,1 @@
+"""The newest value of each key of a stream, in memory, without a consumer group."""
