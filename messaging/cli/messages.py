@@ -19,6 +19,7 @@ from messaging.cli.consent import Consent, DryRun, Yes
 from messaging.cli.output import Follow, Form, PartitionNumbers, TopicName, note, options, say_json
 from messaging.errors import CommandError
 from messaging.messages.consume import read
+from messaging.messages.latest import read_latest
 from messaging.messages.near_misses import NearMisses
 from messaging.messages.produce.records import Outgoing
 from messaging.messages.produce.sending import TopicWriter
@@ -50,6 +51,9 @@ def consume(
     from_beginning: Annotated[
         bool, typer.Option("--from-beginning", "-b", help="Begin at the oldest message (default).")
     ] = False,
+    latest: Annotated[
+        bool, typer.Option("--latest", help="Only the newest value of each key, without deleted keys.")
+    ] = False,
     follow: Follow = False,
     most: Annotated[
         int, typer.Option("--max", "-n", min=0, callback=amounts.count, help="Stop after N messages.")
@@ -73,6 +77,11 @@ def consume(
 
     With -o json each line is a record that `messaging topic produce --records` writes again.
     """
+    positions = {"--offset": offset, "--tail": tail, "--group": group, "--follow": follow}
+    if latest and (refused := [option for option, given in positions.items() if given]):
+        raise CommandError(
+            f"--latest reads the whole topic once, so it cannot be used with {', '.join(refused)}"
+        )
     if sum(map(bool, (offset, tail, from_beginning, group))) > 1:
         advice = f". {_ABOUT_GROUP}" if group else ""
         raise CommandError(f"use only one of --offset, --tail, --from-beginning and --group{advice}")
@@ -88,18 +97,21 @@ def consume(
         except CommandError as error:
             raise CommandError(f"{error}\n{_ABOUT_GROUP}") from None
     with decoder(platform) as codec, suppress(KeyboardInterrupt):
-        messages = read(
-            cluster,
-            partitions,
-            codec,
-            match,
-            offset=offset,
-            group=group,
-            tail=tail,
-            follow=follow,
-            added=not partition,
-            raw=raw,
-        )
+        if latest:
+            messages = read_latest(cluster, partitions, codec, match, note, raw=raw)
+        else:
+            messages = read(
+                cluster,
+                partitions,
+                codec,
+                match,
+                offset=offset,
+                group=group,
+                tail=tail,
+                follow=follow,
+                added=not partition,
+                raw=raw,
+            )
         if codec and not raw:
             messages = _noting_missing_id(messages, codec)
         print_messages(itertools.islice(messages, most or None), codec, raw=raw)
