@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { Consumer, type Message, type Producer } from "iot-platform-messaging";
+import { Consumer, type Message, type Producer, Table } from "iot-platform-messaging";
 import { deliver, FakeProducer, message } from "iot-platform-messaging/testing";
 
 import * as streams from "./streams.mts";
@@ -37,6 +37,7 @@ export function right(): void {
   new Consumer(READINGS, "monitor", onReading);
   new Consumer(READINGS, "monitor", onReadings, { batchSize: 10 });
   new Consumer("readings", "monitor", onReading);
+  new Table(READINGS).get({ sensor: "s" })?.at.getTime();
 }
 
 export async function wrong(producer: Producer, reading: Reading): Promise<void> {
@@ -66,6 +67,10 @@ export async function wrong(producer: Producer, reading: Reading): Promise<void>
   new Consumer(DOORS, "monitor", onReadings, { batchSize: 10 });
   // @ts-expect-error a batch without a size
   new Consumer(READINGS, "monitor", onReadings);
+  // @ts-expect-error another stream's field in a table
+  assert.ok(new Table(DOORS).get("d")?.sensor);
+  // @ts-expect-error a wrong key for a table
+  new Table(READINGS).get(5);
   // @ts-expect-error a missing field in a test
   await fake.send(READINGS, { sensor: "s" });
   // @ts-expect-error the same in a message

@@ -9,7 +9,7 @@ from typing import assert_type
 import streams
 from streams import COMMANDS, DOORS, RAW, READINGS, Command, Door, Reading, ReadingKey
 
-from messaging.client import Consumer, Message, Producer
+from messaging.client import Consumer, Message, Producer, Table
 from messaging.client.testing import FakeProducer, deliver, message
 
 NOW = datetime(2027, 1, 1, tzinfo=UTC)
@@ -46,6 +46,8 @@ def right() -> None:
     Consumer(READINGS, "monitor", on_reading)
     Consumer(READINGS, "monitor", on_readings, batch_size=10)
     Consumer("readings", "monitor", on_reading)
+    assert_type(Table(READINGS)[{"sensor": "s"}], Reading)
+    assert_type(Table(DOORS).get("d"), Door | None)
 
 
 def wrong(producer: Producer, reading: Reading) -> None:
@@ -64,6 +66,8 @@ def wrong(producer: Producer, reading: Reading) -> None:
     Consumer(DOORS, "monitor", on_reading)  # type: ignore
     Consumer(DOORS, "monitor", on_readings, batch_size=10)  # type: ignore
     Consumer(READINGS, "monitor", on_readings)  # type: ignore
+    Table(DOORS)["d"]["sensor"]  # type: ignore
+    Table(READINGS)[5]  # type: ignore
     FakeProducer().send(READINGS, {"sensor": "s"})  # type: ignore
     message({"door": "d"}, topic=DOORS)  # type: ignore
     deliver(on_door, FakeProducer().messages(READINGS))  # type: ignore
