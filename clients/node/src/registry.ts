@@ -15,14 +15,17 @@ import type { SchemaDefinition } from "./streamHandle";
 const ANSWER_MS = 5_000;
 const INVALID_SCHEMA = 42201;
 const UNAUTHORIZED = 401;
+const FORBIDDEN = 403;
 const TOO_MANY_REQUESTS = 429;
 /** How long a request waits in all while the registry limits its clients. */
 const LONGEST_WAIT_MS = 60_000;
 /** The first wait where the registry names none; it doubles each time. */
 const FIRST_WAIT_MS = 250;
 const OUT_OF_ORDER = new Set([502, 503, 504]);
-/** What a registry answers to a login that it refuses. */
-export const DENIED = new Set([401, 403]);
+/** Whether the login is valid, but its rights do not cover a request. */
+export function isForbidden(error: unknown): boolean {
+  return error instanceof RegistryError && error.status === FORBIDDEN;
+}
 
 /** As `messaging client-config --for nodejs` prints it. */
 export interface RegistrySettings extends BearerSettings {

@@ -3,7 +3,7 @@
 import { lostMembers } from "./dropped";
 import { RegistryError } from "./errors";
 import { type Coder, type Dropped, UnknownMember } from "./language";
-import { DENIED, type Registered, type Schemas } from "./registry";
+import { isForbidden, type Registered, type Schemas } from "./registry";
 
 /** Milliseconds after which a value with an unknown member makes the producer look for a new version. */
 export const FRESH_MS = 1_000;
@@ -80,8 +80,8 @@ export class Versions {
       this.#visible = numbers.flatMap((number) => this.#compiled.get(number) ?? []);
       this.#staleAt = this.now() + FRESH_MS;
     } catch (error) {
-      // In an outage, a value that an earlier version may take must not count as invalid.
-      if (!(error instanceof RegistryError) || (!this.#visible && !DENIED.has(error.status ?? 0))) throw error;
+      // In an outage, a value that an earlier version may take must not count as invalid. A login may be limited to the newest.
+      if (!(error instanceof RegistryError) || (!this.#visible && !isForbidden(error))) throw error;
       this.#visible ??= [];
       this.#staleAt = this.now() + RETRY_MS;
     }

@@ -5,6 +5,7 @@ import { isUtf8 } from "node:buffer";
 import { Codec, idOf } from "../codec";
 import { Fatal, SettingsError, Unreadable } from "../errors";
 import { streamOf } from "../letters";
+import { isForbidden } from "../registry";
 import { handleOf, type Stream } from "../streamHandle";
 
 /** Reads the parts of a record, once `fetch` has its schemas. */
@@ -48,6 +49,16 @@ function byId(codec: Codec): Decoder {
   };
 }
 
+/** A missing package or a refused login must end a handle's consumer now, and not at its first message. */
+async function checkStart(codec: Codec, subject: string): Promise<void> {
+  await codec.newest(subject);
+  try {
+    await codec.checkLogin(subject);
+  } catch (error) {
+    if (!isForbidden(error)) throw error; // a handle needs no right to its subject
+  }
+}
+
 /** Chooses the decoder of each topic once, when the registry has answered. */
 export class Reading implements Decoder {
   /** Topics that have no dead letter queue: only these may be plain. */
@@ -76,8 +87,7 @@ export class Reading implements Decoder {
   async lacksSchema(stream: string): Promise<boolean> {
     const ofHandle = this.#ofHandles.get(stream);
     if (ofHandle) {
-      // A missing package or a refused login must end the consumer now, and not at its first message.
-      if (ofHandle instanceof Codec) await ofHandle.newest(`${stream}-value`).then(() => ofHandle.checkLogin(`${stream}-value`));
+      if (ofHandle instanceof Codec) await checkStart(ofHandle, `${stream}-value`);
       return false;
     }
     return (await this.#choose(stream)) === this.codec && !(await this.codec.newest(`${stream}-value`));
