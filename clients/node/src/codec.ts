@@ -12,12 +12,11 @@ import { coderOfHandle, registeredCoder } from "./handleSchemas";
 import { type Coder, HEADER, Mismatch, OnlySource, type Source, Uncompilable, Unusable } from "./language";
 import { streamOf } from "./letters";
 import { UNLESS_RECOVERING } from "./refusals";
-import { type Registered, Registry, type RegistrySettings, type Schemas } from "./registry";
+import { isForbidden, type Registered, Registry, type RegistrySettings, type Schemas } from "./registry";
 import type { StreamHandle } from "./streamHandle";
 import { snapshot } from "./values";
 import { Versions, type Written } from "./versions";
 
-const FORBIDDEN = 403;
 const WITHOUT_ID =
   "The producer probably writes Avro, Protobuf or JSON without a schema id. Give it a Schema Registry serializer, or one of the platform's clients: see docs/reference/schemas.md#other-serializers";
 /** Milliseconds in which a schema that is not there yet may appear: registries of several nodes lag. */
@@ -301,7 +300,7 @@ export class Codec {
     const isChosen = async (message: string): Promise<boolean> => {
       const companion = await this.#registry.version(subject.replace(/-value$/, `-${message}`), "latest").catch((error: unknown) => {
         // A user's rights may cover only subjects that exist.
-        if (!(error instanceof RegistryError && error.status === FORBIDDEN)) throw error;
+        if (!isForbidden(error)) throw error;
       });
       return companion !== undefined;
     };
