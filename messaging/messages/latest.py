@@ -63,6 +63,7 @@ class _Keys:
         self._newest: Callable[[], Coder | None] = cache(
             lambda: codec.newest(f"{topic}-key") if codec and codec.has_subject(topic, "key") else None
         )
+        self._rewriter = cache(keys.rewriter)
         self._first: Coder | None = None
         """Stands in for the newest schema in a topic without a subject."""
 
@@ -72,7 +73,7 @@ class _Keys:
                 writer = self._codec.schema(id_of(key) or 0)
                 self._first = self._first or writer
                 schema = self._newest() or self._first
-                return key if writer.id == schema.id else keys.rewritten(key, writer, schema)
+                return self._rewriter(writer, schema)(key)
         return key
 
 

@@ -28,7 +28,7 @@ class Rows:
             self._decoder = HandleCodec(codec, stream)
             if of_key := stream.definition["key"]:
                 self._key_schema = HandleSchema(f"{self.topic}-key", of_key).reader
-        self._key_writers: dict[int, wire.Coder] = {}
+        self._rewrites: dict[int, keys.Rewrite] = {}
         self._headers: set[bytes] = set()
         """The beginnings of values whose schemas are fetched."""
 
@@ -53,13 +53,13 @@ class Rows:
         schema = self._key_schema
         if schema is None or (schema_id := wire.id_of(key)) == schema.id or not schema_id:
             return key
-        if schema_id not in self._key_writers:
+        if schema_id not in self._rewrites:
             try:
                 self._codec.read(key, None)
             except (Unreadable, InvalidMessage, RecursionError):
                 return key
-            self._key_writers[schema_id] = self._codec.writer_in(key)
-        return keys.rewritten(key, self._key_writers[schema_id], schema)
+            self._rewrites[schema_id] = keys.rewriter(self._codec.writer_in(key), schema)
+        return self._rewrites[schema_id](key)
 
     def key_bytes(self, key: Any) -> bytes:
         """Takes a key as `send` does, or the bytes of one that does not fit the stream's schema."""
