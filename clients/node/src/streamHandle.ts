@@ -1,6 +1,5 @@
 /** A stream with its types and the schemas of one version, as `messaging generate` writes it. */
 
-import type { Message } from "./consuming/message";
 import { notText } from "./mistakes";
 
 /** A schema as the stack registers it. */
@@ -63,10 +62,10 @@ export class StreamHandle<Value = any, Key = any, Input = Value> {
 /** A stream's handle, or its name. */
 export type Stream = StreamHandle | string;
 
-/** What a handler gets from a stream, or from one of several. With `Tombstones`, the value may be null. */
-export type MessageOf<Given extends Stream, Tombstones extends boolean = false> = Given extends { [TYPES]: (types: never) => [infer Value, infer Key, unknown] }
-  ? Message<true extends Tombstones ? Value | null : Value, Key>
-  : Message;
+/** Matches a handle, for types that infer its `Value` and `Key`. */
+export interface Typed<Value, Key> {
+  [TYPES]: (types: never) => [Value, Key, unknown];
+}
 
 /** What `send` takes as a stream's value. For a choice of streams, it must fit each. */
 export type InputOf<Given extends Stream> = Written<Given, 2>;

@@ -4,7 +4,8 @@ import type { Kafka } from "kafkajs";
 
 import { SettingsError } from "../errors";
 import { notLike, notOptions, tooMany } from "../mistakes";
-import type { MessageOf, Stream } from "../streamHandle";
+import type { Stream } from "../streamHandle";
+import type { MessageOf } from "./message";
 import type { Settings } from "../transport";
 import type { Health } from "./health";
 import type { BatchHandler, Handler } from "./processor";

@@ -1,6 +1,7 @@
 /** What a handler gets. */
 
 import type { Decoder } from "./reading";
+import type { Stream, Typed } from "../streamHandle";
 import { grouped, type Headers, type Rec } from "../transport";
 
 export class Message<Value = any, Key = any> {
@@ -51,3 +52,8 @@ export class Message<Value = any, Key = any> {
     return this.#value && (this.#codec.valueAs(this.#value, schema, this.topic) as Generated);
   }
 }
+
+/** What a handler gets from a stream, or from one of several. With `Tombstones`, the value may be null. */
+export type MessageOf<Given extends Stream, Tombstones extends boolean = false> = Given extends Typed<infer Value, infer Key>
+  ? Message<true extends Tombstones ? Value | null : Value, Key>
+  : Message;

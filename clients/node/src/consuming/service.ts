@@ -22,7 +22,8 @@ import { BATCH_DEFAULTS, batchFaults, type BatchOptions, boundsOf, notRules, RUL
 import { Scheduler } from "../byKey/scheduler";
 import { check, type Connection, connection, ofConsumer, ofLetters, type RegistryAddress } from "../settings";
 import { endProcessAfter, endsBefore, STOP_MS } from "./stopping";
-import { type MessageOf, nameOf, notStream, type Stream } from "../streamHandle";
+import { nameOf, notStream, type Stream } from "../streamHandle";
+import type { MessageOf } from "./message";
 import { Throttle } from "../byKey/throttle";
 import { loadTracing, tracedIf } from "../tracing";
 import type { Settings, Take, TakeBatches } from "../transport";

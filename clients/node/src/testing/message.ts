@@ -1,12 +1,12 @@
 /** Messages that come from no broker. */
 
-import { Message } from "../consuming/message";
+import { Message, type MessageOf } from "../consuming/message";
 import { plainMessage, withKey } from "../encoding";
 import { coderOfHandle } from "../handleSchemas";
 import type { Coder } from "../language";
 import { notHeaders, notOptions } from "../mistakes";
 import { BYTES, type Decoder } from "../consuming/reading";
-import { type InputOf, type KeyOf, type MessageOf, nameOf, notStream, type Stream, StreamHandle } from "../streamHandle";
+import { type InputOf, type KeyOf, nameOf, notStream, type Stream, StreamHandle } from "../streamHandle";
 import { type Header, type Headers, listed, type Rec } from "../transport";
 
 export interface MessageOptions<Topic extends Stream = string, Key = unknown> {

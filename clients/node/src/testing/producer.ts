@@ -4,12 +4,12 @@ import { fileURLToPath } from "node:url";
 
 import { Codec } from "../codec";
 import { SettingsError } from "../errors";
-import { Message } from "../consuming/message";
+import { Message, type MessageOf } from "../consuming/message";
 import { notOptions, notText } from "../mistakes";
 import { Parts, Producer, type SendOptions } from "../sending/producer";
 import { BYTES, type Decoder } from "../consuming/reading";
 import { hiddenTopics, INVALID_RECORD, INVALID_TIMESTAMP, MESSAGE_TOO_LARGE, refusedMessage, UNKNOWN_PARTITION } from "../refusals";
-import { type InputOf, type KeyOf, type MessageOf, nameOf, type Stream, StreamHandle } from "../streamHandle";
+import { type InputOf, type KeyOf, nameOf, type Stream, StreamHandle } from "../streamHandle";
 import { Catalogue } from "./catalogue";
 import { readDocument } from "./document";
 import { type Limits, limitsOf, limitsOfHandle } from "./limits";
