@@ -35,7 +35,14 @@ class FakeTable(Table[Value, Key]):
 
     @overload
     def __init__[Input](
-        self, stream: StreamHandle[Value, Key, Input], contents: Pairs[Given[Key], Given[Input] | None] = ()
+        self, stream: StreamHandle[Value, Key, Input], contents: Given[Mapping[Key, Input | None]]
+    ) -> None: ...
+
+    @overload
+    def __init__[Input](
+        self,
+        stream: StreamHandle[Value, Key, Input],
+        contents: Given[Iterable[tuple[Key, Input | None]]] = (),
     ) -> None: ...
 
     @overload
