@@ -109,8 +109,8 @@ def _prepare(folder: Path, pinned: StackFiles | None) -> str:
     for file in toolchain.undecided(folder):
         toolchain.choose_pip(file)
         typer.echo(f"added `{toolchain.PIP}` to {file}: commit it", err=is_json)
-    run("messaging.host", "packages")
-    run("messaging.host", "docker", "start")
+    run("messaging.machine", "packages")
+    run("messaging.machine", "docker", "start")
     # Start this first: building the Pulumi CLI takes longest.
     begin = [sys.executable, "-m", "messaging.plugins.cli", "begin"]
     with subprocess.Popen(begin, stdout=sys.stderr if is_json else None) as cli:

@@ -60,6 +60,20 @@ def test_a_policy_cannot_register_under_the_folders_name_where_no_pack_would_ser
     assert "import messaging.guardrails" in run("import guardrails.rule", PROJECT / "policies").stderr
 
 
+def test_each_module_that_the_source_starts_by_its_name_exists():
+    started = re.compile(r"""(?:"-m", |\brun\()"(messaging[\w.]*)"|-m (messaging[a-z_.]*[a-z])(?![\w.])""")
+    files = [PROJECT / "Makefile", *(PROJECT / "messaging").rglob("*.py", recurse_symlinks=True)]
+    names = {"".join(match) for file in files for match in started.findall(file.read_text())}
+    places = {name: PROJECT.joinpath(*name.split(".")) for name in names}
+
+    assert "messaging.images" in names
+    assert [
+        name
+        for name, place in places.items()
+        if not (place.with_suffix(".py").is_file() or (place / "__main__.py").is_file())
+    ] == []
+
+
 def test_node_client_has_no_import_cycle():
     """Imports of types and lazy `require` calls count, too. The error lists the modules of a cycle."""
     source = PROJECT / "clients" / "node" / "src"
