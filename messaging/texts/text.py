@@ -58,6 +58,8 @@ def text_of(data: bytes, *, errors: str = "strict") -> str:
     except UnicodeDecodeError as error:
         line = error.object[: error.start].decode(error.encoding).count("\n") + 1
         raise ValueError(f"line {line} is not valid {error.encoding.upper()}: save it as UTF-8") from None
+    if errors == "strict" and "\0" in text:
+        raise ValueError("it has zero bytes, as UTF-16 without a byte order mark does: save it as UTF-8")
     return text
 
 

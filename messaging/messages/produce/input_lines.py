@@ -102,7 +102,9 @@ def _record[Record](number: int, line: bytes, make: Callable[[str | bytes], Reco
     try:
         return make(line if raw else line.decode())
     except UnicodeDecodeError:
-        raise CommandError(f"line {number} is not valid UTF-8. With --raw it is written as it is") from None
+        raise CommandError(
+            f"line {number} is not valid UTF-8: save the input as UTF-8. For binary data, use --raw"
+        ) from None
     except MessagingError as error:
         raise CommandError(f"line {number}: {error}") from None
 

@@ -53,3 +53,8 @@ def test_an_error_that_the_caller_is_handling_is_not_the_cause():
         clean_up_after_an_interrupt()
 
     assert root_cause(failed.value) == "refused"
+
+
+def test_utf16_without_a_byte_order_mark_is_refused_with_its_cause():
+    with pytest.raises(ValueError, match="without a byte order mark"):
+        text_of("streams: {}".encode("utf-16-le"))
