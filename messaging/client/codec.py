@@ -5,7 +5,7 @@ second from the message.
 """
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any
 
@@ -30,6 +30,10 @@ RENEWAL = 10.0
 DENIED = (401, 403)
 """The statuses with which a registry rejects a login."""
 _REMEMBERED_KEY_IDS = 1024
+_OUTDATED_HANDLE = (
+    "the handle's version cannot read. If the stream has that schema, run `messaging generate` again, deploy "
+    "this consumer, and replay the message"
+)
 _WHAT_TO_DO = "No message is at fault: see docs/reference/clients.md#schemas-that-a-client-cannot-compile"
 
 
@@ -143,7 +147,7 @@ class Codec:
         """Value and key of a message as bytes; a missing key is taken from the value's fields.
 
         Raises:
-            InvalidMessage: the key does not fit its schema, or the value fits no version that is safe.
+            InvalidMessage: the key or the value fits no version that is safe.
             SettingsError: there is no usable schema for the value, or the registry rejects the login.
         """
         try:
@@ -161,7 +165,13 @@ class Codec:
         except InvalidMessage as error:
             schema, data = self._write_with_another(f"{topic}-value", value, str(error))
         fields = schema.members(value) if schema and key_schema and key is None else value
-        return data, encoding.key_bytes(key_schema, key, fields)
+        try:
+            return data, encoding.key_bytes(key_schema, key, fields)
+        except InvalidMessage as error:
+            if key_schema is None or not isinstance(key, Mapping):
+                raise
+            # The bytes, and so the partition, that this key had before its schema changed.
+            return data, self._write_with_another(f"{topic}-key", key, str(error))[1]
 
     def _write_with_another(self, subject: str, value: Any, refusal: str) -> tuple[wire.Coder, bytes]:
         try:
@@ -261,9 +271,8 @@ class Codec:
                 return (reader or writer).read(data, reader)
             return (writer.read_exactly if is_exact else writer.read_whole)(data, reader)
         except ResolutionError:
-            raise InvalidMessage(
-                f"it was written with schema {schema_id}, which the stream's schema cannot read"
-            ) from None
+            problem = _OUTDATED_HANDLE if is_exact else "the stream's schema cannot read"
+            raise InvalidMessage(f"it was written with schema {schema_id}, which {problem}") from None
         except ContentError as error:
             raise InvalidMessage(f"it breaks its schema {schema_id}: {error}") from None
         except wire.WireError as error:

@@ -14,11 +14,12 @@ import { streamOf } from "./letters";
 import { UNLESS_RECOVERING } from "./refusals";
 import { isForbidden, type Registered, Registry, type RegistrySettings, type Schemas } from "./registry";
 import type { StreamHandle } from "./streamHandle";
-import { snapshot } from "./values";
+import { isObject, snapshot } from "./values";
 import { Versions, type Written } from "./versions";
 
 const WITHOUT_ID =
   "The producer probably writes Avro, Protobuf or JSON without a schema id. Give it a Schema Registry serializer, or one of the platform's clients: see docs/reference/schemas.md#other-serializers";
+const OUTDATED_HANDLE = "If the stream has that schema, run `messaging generate` again, deploy this consumer, and replay the message";
 /** Milliseconds in which a schema that is not there yet may appear: registries of several nodes lag. */
 export const PATIENCE = 2_000;
 /** Milliseconds for which it is then taken for absent. */
@@ -136,9 +137,10 @@ export class Codec {
     }
   }
 
-  /** A fetched schema that reads exactly another one's fields, without logical types; undefined if `fetch` has not found it. */
+  /** A fetched schema that reads exactly another one's fields, without logical types; undefined unless `fetch` or `newest` has found it. */
   async exactly(id: number): Promise<Coder | undefined> {
-    const found = this.#schemas.has(id) ? await this.#registry.byId(id) : undefined;
+    const isFound = this.#schemas.has(id) || this.#newest.values().some(({ found }) => id !== 0 && found?.id === id);
+    const found = isFound ? await this.#registry.byId(id) : undefined;
     return found && this.#usable(found, { isLogical: false, isExact: true });
   }
 
@@ -202,11 +204,23 @@ export class Codec {
     if (!isKnown) [value, key] = [snapshot(value), snapshot(key)];
     const encoded = ([ofValue, ofKey]: (Coder | undefined)[]): Encoded | Promise<Encoded> => {
       const written = value === null ? null : this.#written(subjects[0], ofValue, value);
-      if (!(written instanceof Promise)) return withKey(topic, value, written, key, ofKey);
+      if (!(written instanceof Promise)) return this.#withKey(topic, value, written, key, ofKey);
       [value, key] = [snapshot(value), snapshot(key)];
-      return written.then((late) => withKey(topic, value, late, key, ofKey));
+      return written.then((late) => this.#withKey(topic, value, late, key, ofKey));
     };
     return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded, refuse);
+  }
+
+  #withKey(topic: string, value: unknown, written: Written | null, key: unknown, ofKey: Coder | undefined): Encoded | Promise<Encoded> {
+    try {
+      return withKey(topic, value, written, key, ofKey);
+    } catch (error) {
+      if (!(error instanceof InvalidMessage) || this.#handle || !ofKey?.writeKey || !isObject(key)) throw error;
+      // The bytes, and so the partition, that this key had before its schema changed.
+      const earlier = this.#writtenByAnother(`${topic}-key`, key, error);
+      const encoded = ({ bytes }: Written): Encoded => ({ value: written && written.bytes, key: bytes });
+      return earlier instanceof Promise ? earlier.then(encoded) : encoded(earlier);
+    }
   }
 
   #written(subject: string, coder: Coder | undefined, value: unknown): Written | Promise<Written> {
@@ -247,7 +261,8 @@ export class Codec {
       if (error instanceof InvalidMessage) throw error;
       if (!(error instanceof Mismatch)) throw new Unreadable(`the data is not valid for schema ${writer.id}: ${String(error)}`);
       if (reader !== writer) this.#read(bytes, writer); // broken data is poison, whatever its type
-      throw new InvalidMessage(`it was written with schema ${writer.id}, which the stream's schema cannot read: ${error.message}`);
+      const problem = `it was written with schema ${writer.id}, which ${this.#handle ? "the handle's version" : "the stream's schema"} cannot read: ${error.message}`;
+      throw new InvalidMessage(this.#handle ? `${problem}. ${OUTDATED_HANDLE}` : problem);
     }
   }
 
@@ -308,7 +323,7 @@ export class Codec {
       const coder = await this.#coder(found, { isChosen });
       const compile = async (other: Registered, isLogical: boolean): Promise<Coder | undefined> =>
         (other.schemaType ?? "AVRO") === (found.schemaType ?? "AVRO") ? await this.#usable(other, { message: coder.message ?? "", isLogical }) : undefined;
-      if (found.version && subject.endsWith("-value")) this.#versions.set(subject, new Versions(this.#registry, subject, found.version, compile, this.now));
+      if (found.version) this.#versions.set(subject, new Versions(this.#registry, subject, found.version, compile, this.now));
       return coder;
     } catch (error) {
       // Keys in such a language stay bytes.

@@ -6,6 +6,7 @@ const { InvalidMessage, RegistryError, SettingsError } = require("../dist");
 const { Codec, idOf, PATIENCE } = require("../dist/codec");
 const { Reading } = require("../dist/consuming/reading");
 const { compiledProtobuf, definitionOf } = require("../dist/testing/schemaFiles");
+const { Rows } = require("../dist/table/rows");
 const { FRESH_MS } = require("../dist/versions");
 const { handleOf, LANGUAGES, versionedRegistry } = require("./schemaVersions");
 
@@ -202,4 +203,33 @@ test("null in an optional property that allows none is left out of an instance, 
   same(await read(await write({ id: "a", note: undefined })), { id: "a" });
   await assert.rejects(write({ id: "a", note: null }), /InvalidMessage.*note/);
   await assert.rejects(write(new Door(null)), /InvalidMessage.*id/);
+});
+
+describe("a key whose field was removed", () => {
+  const keyWith = (name) => avro({ name: "id", type: "string" }, { name, type: "string", default: "" });
+  const written = (key) => started().message("doors", { id: "a" }, key);
+  beforeEach(() => {
+    deploy(avro({ name: "id", type: "string" }));
+    registry.register("doors-key", keyWith("site"));
+  });
+
+  test("keeps the bytes that it had", async () => {
+    const before = await written({ id: "a", site: "s" });
+    registry.register("doors-key", keyWith("zone"));
+
+    assert.deepEqual(await written({ id: "a", site: "s" }), before);
+    await assert.rejects(written({ id: "a", stie: "s" }), /InvalidMessage.*stie/);
+  });
+
+  test("is the same key of a table if that field has its default, and otherwise another one", async () => {
+    const [plain, special] = [await written({ id: "a" }), await written({ id: "a", site: "s" })];
+    registry.register("doors-key", keyWith("zone"));
+    const rows = new Rows("doors", false, false);
+    await rows.fetchSchemas({ host: registry.host });
+
+    await rows.fetch(plain.key, plain.value);
+
+    assert.equal(rows.identity(plain.key), rows.identityOfGiven({ id: "a" }));
+    assert.notEqual(rows.identity(special.key), rows.identityOfGiven({ id: "a" }));
+  });
 });

@@ -235,3 +235,15 @@ def test_none_in_an_object_is_left_out_only_if_its_property_is_optional_and_take
     ):
         with pytest.raises(InvalidMessage, match=name):
             codec.write("t", wrong, "k")
+
+
+def test_a_key_with_a_removed_field_keeps_the_bytes_that_it_had():
+    registry = registered("AVRO", flat("door"))
+    first, second = builds.schemas_of("AVRO", (flat("door"), flat()))
+    registry.add("t-key", first.text, "AVRO")
+    before = Codec(registry).write("t", DOOR, DOOR)
+    registry.add("t-key", second.text, "AVRO")
+
+    assert Codec(registry).write("t", DOOR, DOOR) == before
+    with pytest.raises(InvalidMessage, match="dor"):
+        Codec(registry).write("t", DOOR, {"id": "a", "dor": "x"})

@@ -101,7 +101,9 @@ export class Rows {
   async #fetchWithKey(id: number, key: Buffer, value: Buffer | null): Promise<void> {
     await this.#decoder.fetch(this.topic, value, key);
     const writer = await this.#codec?.exactly(id);
-    if (this.#rewrites.size < MOST_REWRITES || writer) this.#rewrites.set(id, writer?.writeKey ? rewriter(writer, this.#keySchema!) : asItIs);
+    // A handle's schema is exact already.
+    const schema = (await this.#codec?.exactly(this.#keySchema!.id)) ?? this.#keySchema!;
+    if (this.#rewrites.size < MOST_REWRITES || writer) this.#rewrites.set(id, writer?.writeKey ? rewriter(writer, schema) : asItIs);
   }
 }
 
