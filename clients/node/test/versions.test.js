@@ -206,7 +206,7 @@ test("null in an optional property that allows none is left out of an instance, 
 });
 
 describe("a key whose field was removed", () => {
-  const keyWith = (name) => avro({ name: "id", type: "string" }, { name, type: "string", default: "" });
+  const keyWith = (name) => avro({ name: "id", type: "string" }, { name, type: "string", default: name });
   const written = (key) => started().message("doors", { id: "a" }, key);
   beforeEach(() => {
     deploy(avro({ name: "id", type: "string" }));

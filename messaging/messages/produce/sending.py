@@ -2,7 +2,8 @@
 
 import sys
 import time
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -142,30 +143,40 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
         waiting -= size
         failures.extend([error] if error else ())
 
-    try:
-        for message in messages:
-            while len(producer) >= _WAITING or waiting > _WAITING_BYTES:
-                producer.poll(0.1)
-            if failures:
-                break
-            size = len(message["value"] or b"")
-            producer.produce(topic, on_delivery=partial(delivered, size), **message)
-            sent += 1
-            waiting += size
-            producer.poll(0)
-    except (KafkaException, MessagingError) as error:
-        failures.append(error)
-        sent += 1
-    finally:
+    with _reporting_fatal_errors(topic):
         try:
+            for message in messages:
+                while len(producer) >= _WAITING or waiting > _WAITING_BYTES:
+                    producer.poll(0.1)
+                if failures:
+                    break
+                size = len(message["value"] or b"")
+                producer.produce(topic, on_delivery=partial(delivered, size), **message)
+                sent += 1
+                waiting += size
+                producer.poll(0)
+        except (KafkaException, MessagingError) as error:
+            failures.append(error)
+            sent += 1
+        finally:
             producer.flush(SECONDS + 5)
-        except KafkaException as error:  # a fatal one, after which no delivery is reported
-            raise CommandError(f"not all were written to {topic}: {_reason(error, topic)}") from None
     if failures:
         problem = failures[0]
         reason = str(problem) if isinstance(problem, MessagingError) else _reason(problem, topic)
         raise CommandError(f"{sent - len(failures)} were written to {topic}, then: {reason}")
     return sent
+
+
+@contextmanager
+def _reporting_fatal_errors(topic: str) -> Iterator[None]:
+    """confluent-kafka raises a fatal error while it calls a delivery callback, so Python may wrap it."""
+    try:
+        yield
+    except (KafkaException, SystemError) as error:
+        fatal = error.__cause__ if isinstance(error, SystemError) else error
+        if not isinstance(fatal, KafkaException):
+            raise
+        raise CommandError(f"not all were written to {topic}: {_reason(fatal, topic)}") from None
 
 
 def _reason(error: KafkaException | KafkaError, topic: str) -> str:
