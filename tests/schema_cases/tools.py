@@ -14,7 +14,8 @@ from messaging.admin.codec import TopicCodec
 from messaging.admin.model import Record
 from messaging.errors import CommandError
 from messaging.messages.produce.records import Outgoing
-from messaging.registry.wire import HEADER, id_of
+from messaging.registry.wire import HEADER, Schema, id_of
+from messaging.streams.devices import times
 from messaging.texts.text import visible_in_json
 from tests.fakes.kafka_reader import FakeKafka
 from tests.schema_cases.binary import is_decimal, plain, record_names, shown
@@ -112,8 +113,13 @@ def produce_writes_what_consume_shows(case):
 def can_be_typed(schema, data):
     """Whether a new message may have this value.
 
-    Text that is no UUID, and a decimal with more digits than its precision, are only read and copied.
+    Text that is no UUID, a decimal with more digits than its precision, and a time that seems to have another
+    unit are only read and copied.
     """
+    try:
+        times.checked(shown(schema, data), Schema(1, schema).shape)
+    except times.TimeError:
+        return False
     fits = []
 
     def check(type_, value):
