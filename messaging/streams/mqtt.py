@@ -49,6 +49,16 @@ class Pattern:
         matched = self._expression.fullmatch(f"/{topic}")
         return matched.groups() if matched else None
 
+    def with_dots(self, topic: str) -> str | None:
+        """Returns the matching topic that this one was before the pattern's own dots became slashes."""
+        levels = topic.split("/")
+        for number, level in enumerate(self.filter.split("/")):
+            if "." in level:
+                end = number + level.count(".") + 1
+                levels[number:end] = [".".join(levels[number:end])]
+        dotted = "/".join(levels)
+        return None if self.match(dotted) is None else dotted
+
     def overlaps(self, other: "Pattern") -> bool:
         """Whether a topic can match both."""
         for pair in zip_longest(self.filter.split("/"), other.filter.split("/")):

@@ -131,7 +131,8 @@ class CompactedStream:
 
     def is_overtaken(self, decision: Decision) -> bool:
         """Return whether another producer has written one of its keys during the replay."""
-        keys = [message["key"] for message in decision.messages] or [decision.record.key]
+        own = [] if messages.is_payload(decision.record) else [decision.record.key]
+        keys = [message["key"] for message in decision.messages] or own
         # A payload near the time limit may have failed when the keys were collected.
         is_unread = any(message["key"] not in self._keys for message in decision.messages)
         return is_unread or not self.written.isdisjoint(keys)

@@ -15,7 +15,7 @@ from messaging.messages.replay import messages
 from messaging.messages.replay.messages import Decision, Fate
 from messaging.registry.versions import VisibleVersions
 from messaging.stack import Stack
-from messaging.streams.devices import rejected
+from messaging.streams.devices import rejected, traces
 from messaging.streams.devices.route import OUTPUT, Route
 
 log = logging.getLogger(__name__)
@@ -98,7 +98,7 @@ class Payloads:
         )
         marked = [
             {"key": record.key, "value": record.value, "headers": [*record.headers, *replay_headers]}
-            for record in records
+            for record in route.traced(records, traces.context(dead_letter.headers))
         ]
         return Decision(dead_letter, Fate.REPLAYED, marked)
 

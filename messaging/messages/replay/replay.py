@@ -8,6 +8,7 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, suppress
+from dataclasses import replace
 from itertools import chain, islice
 from typing import Any, NamedTuple
 
@@ -198,7 +199,12 @@ class Replay:
             yield record, is_done or (record.topic in chosen_queues and self._is_chosen(record))
 
     def _decode(self, record: Record) -> Mapping[str, Any]:
-        return document(record, None if messages.is_payload(record) else self._codec)
+        if not messages.is_payload(record):
+            return document(record, self._codec)
+        # A payload has no schema, whatever it begins with. Its key may have one.
+        with_key = document(replace(record, value=None), self._codec)
+        key = {name: part for name, part in with_key.items() if name.startswith("key")}
+        return document(record, None) | key
 
     def _is_chosen(self, record: Record) -> bool:
         has_range = self._dismisses or self._filter.offset or self._filter.partitions

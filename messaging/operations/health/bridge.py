@@ -16,7 +16,7 @@ from messaging.operations.health.services import unknown
 from messaging.stack import Stack
 from messaging.stack.state import DockerObject
 from messaging.streams import mqtt_losses
-from messaging.texts.text import short_list
+from messaging.texts.text import counted, short_list
 
 _BEHIND_SECONDS = 60
 _SLOW_SECONDS = 10
@@ -24,6 +24,7 @@ _SLOW_SECONDS = 10
 _LOSS_SECONDS = 3600
 """How long a possible loss counts as a fault. The alert uses the same time."""
 _LOSS_HINT_SECONDS = 7 * 24 * 3600
+_UNROUTED_SECONDS = 24 * 3600
 _finding = partial(Finding, subject="bridge")
 
 
@@ -40,7 +41,9 @@ def summary(status: Mapping[str, Any] | NoAnswer) -> str:
     if isinstance(status, NoAnswer):
         return "bridge: unknown"
     streams = f"fills {short_list(status['streams'])}" if status["streams"] else "no stream has `mqtt`"
-    return f"bridge: {'' if status['connected'] else 'not '}connected to {status['broker']}; {streams}"
+    line = f"bridge: {'' if status['connected'] else 'not '}connected to {status['broker']}; {streams}"
+    unrouted = [repr(topic["topic"]) for topic in _lately_unrouted(status)]
+    return f"{line}; no stream takes {short_list(unrouted)}" if unrouted else line
 
 
 def plain(status: Mapping[str, Any] | NoAnswer) -> dict[str, Any]:
@@ -72,18 +75,25 @@ def judge(
         behind = f"the bridge has been behind for {status['behindSeconds']} s"
         yield _finding(kind="bridge-behind", cause=": ".join(filter(None, (behind, status["problem"]))))
     yield from _possible_losses(status)
-    if (last := status.get("lastUnrouted")) and time.time() - last["at"] / 1000 < _LOSS_HINT_SECONDS:
-        yield _unrouted(last["topic"], last["at"])
+    if typos := [topic for topic in _lately_unrouted(status) if topic["resembles"]]:
+        yield _likely_typo(typos[0], len(typos) - 1)
 
 
-def _unrouted(topic: str, at_ms: int) -> Finding:
-    """Only a hint: many devices also publish topics that nobody wants to keep."""
-    when = formats.ago(at_ms, time.time()) or "just now"
+def _lately_unrouted(status: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    now = time.time()
+    return [topic for topic in status.get("unrouted", ()) if now - topic["at"] / 1000 < _UNROUTED_SECONDS]
+
+
+def _likely_typo(unrouted: Mapping[str, Any], others: int) -> Finding:
+    """Only a hint: the topic may be meant for somebody else."""
+    when = formats.ago(unrouted["at"], time.time()) or "just now"
+    more = f", and on {counted(others, 'other topic')} like a pattern" if others else ""
     return _finding(
         kind="bridge-unrouted",
         status=Severity.HEALTHY,
-        cause=f"the bridge drops messages that match no stream's pattern, last on {topic!r} ({when})",
-        advice="To keep them, give a stream an `mqtt.topic` that matches. RabbitMQ turns dots into slashes",
+        cause=f"the bridge drops messages on {unrouted['topic']!r}, which nearly matches the pattern "
+        f"{unrouted['resembles']} ({when}){more}",
+        advice="If that is a typo, correct the device's topic or the stream's `mqtt.topic`",
     )
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from messaging.client import Producer
 from messaging.conventions import holds
 from messaging.registry.client import RegistryClient
-from messaging.services.bridge import loss_reports, packets
+from messaging.services.bridge import packets
 from messaging.services.bridge.connection import MqttBroker, MqttConnection
 from messaging.services.bridge.forwarding import WINDOW, Forwarder
 from messaging.services.bridge.session import Session
@@ -53,7 +53,7 @@ class Bridge:
         file.check()
         self._routes = [Route.of_plain(route) for route in file.members.get("routes", ())]
         self._folder = Path(file.members["stateFolder"]) if "stateFolder" in file.members else None
-        self._has_loss_reports = bool(file.members.get("lossReports"))
+        self._is_stack_broker = bool(file.members.get("isStackBroker"))
         self._broker = MqttBroker(mqtt)
         self._request = packets.ConnectRequest(
             client_id=mqtt["clientId"],
@@ -67,8 +67,9 @@ class Bridge:
         self._forwarder = Forwarder(self._routes, producer, registry)
         unsaved = [Route.of_plain(route) for route in file.members.get("unsavedRoutes", ())]
         self._state = StateFile(self._folder, self._routes, unsaved)
-        streams = [route.stream for route in self._routes]
-        self._status = BridgeStatus(self._broker.url, streams, session_seconds, self._forwarder, self._state)
+        self._status = BridgeStatus(
+            self._broker.url, self._routes, session_seconds, self._forwarder, self._state
+        )
         self._looked_at = self._progress_at = -math.inf
         self._logged: set[str] = set()
 
@@ -78,9 +79,6 @@ class Bridge:
 
     def run(self, stop: threading.Event) -> None:
         """Forwards messages until ``stop`` is set."""
-        if self._has_loss_reports:
-            arguments = (self._broker, self._state, stop)
-            threading.Thread(target=loss_reports.watch, args=arguments, daemon=True).start()
         while not stop.is_set():
             try:
                 with self._broker.connect(self._request, stop) as connection:
@@ -99,7 +97,14 @@ class Bridge:
         log.info("connected to %s with %s session", self._broker.url, "its" if grant.has_session else "a new")
         asked = self._request.session_seconds
         status.granted_seconds = asked if grant.session_seconds is None else grant.session_seconds
-        session = Session(connection, self._routes, self._forwarder, self._state, status.count_repeat)
+        session = Session(
+            connection,
+            self._routes,
+            self._forwarder,
+            self._state,
+            status.count_repeat,
+            is_stack_broker=self._is_stack_broker,
+        )
         while not stop.is_set():
             try:
                 if self._forwarder.has_room:

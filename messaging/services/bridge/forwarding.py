@@ -225,13 +225,21 @@ class Forwarder:
                 if not schemas.were_checked_after(waiting.check_after):
                     return False
             waiting.ignored_fields = converted.ignored_fields
-            self._write(waiting, WRITTEN, converted.records)
+            self._write(waiting, WRITTEN, route.traced(converted.records, message.trace))
         return True
 
     def _reject(self, waiting: Waiting, route: Route, outcome: str, reason: str) -> None:
         message = waiting.message
+        coders = self._schemas[route.stream].newest()
         letter = route.dead_letter(
-            message.topic, message.payload, reason, waiting.arrived_ms, is_cut=waiting.is_cut
+            message.topic,
+            message.payload,
+            reason,
+            waiting.arrived_ms,
+            is_cut=waiting.is_cut,
+            trace=message.trace,
+            of_value=coders.of_value if coders else None,
+            of_key=coders.of_key if coders else None,
         )
         self._write(waiting, outcome, (letter,))
 
@@ -243,6 +251,7 @@ class Forwarder:
             waiting.is_done = True
             return
         overhead = _BYTES_PER_RECORD + len(waiting.message.topic)
+        overhead += sum(len(value) for _, value in waiting.message.trace)
         waiting.record_bytes = sum(overhead + len(record.key) + len(record.value) for record in records)
         self._record_bytes += waiting.record_bytes
         self._writers[records[0].topic].write(waiting)

@@ -13,6 +13,8 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties, VariableByteIntegers
 from paho.mqtt.reasoncodes import ReasonCode
 
+from messaging.streams.devices import traces
+
 FOREVER = 2**32 - 1
 """The expiry interval of a session that never ends."""
 PING = bytes((PacketTypes.PINGREQ << 4, 0))
@@ -21,10 +23,11 @@ FIRST_FAILURE = 0x80
 """Reason codes from this one on are refusals."""
 
 _SUBSCRIPTION_ID = 11
+_USER_PROPERTY = 38
 _FIXED_BYTES = {1: 1, 2: 4, 35: 2}
 """The sizes of payload format, message expiry and topic alias, by property."""
-_STRINGS = {3: 1, 8: 1, 9: 1, 38: 2}
-"""The number of strings in content type, response topic, correlation data and a user property."""
+_STRINGS = (3, 8, 9)
+"""Content type, response topic and correlation data."""
 _QOS_1 = 0x01
 _RETAINED_IF_NEW = 0x10
 _NO_RETAINED = 0x20
@@ -41,6 +44,7 @@ class MqttMessage(NamedTuple):
     """The identifiers of the subscriptions for which the broker sends it."""
     is_repeat: bool = False
     is_retained: bool = False
+    trace: traces.Trace = ()
 
 
 class Answer(NamedTuple):
@@ -146,19 +150,22 @@ def _message(first_byte: int, body: memoryview) -> MqttMessage:
     topic_end = 2 + int.from_bytes(body[:2])
     id_end = topic_end + (2 if first_byte & 0b0110 else 0)
     length, start = _number(body, id_end)
+    subscriptions, user_properties = _message_properties(body[start : start + length])
     return MqttMessage(
         topic=str(body[2:topic_end], "utf-8", "replace"),
         payload=bytes(body[start + length :]),
         packet_id=int.from_bytes(body[topic_end:id_end]),
-        subscriptions=_subscriptions(body[start : start + length]),
+        subscriptions=subscriptions,
         is_repeat=bool(first_byte & 0b1000),
         is_retained=bool(first_byte & 0b0001),
+        trace=traces.context(user_properties) if user_properties else (),
     )
 
 
-def _subscriptions(properties: memoryview) -> tuple[int, ...]:
-    """Returns the subscription identifiers. It skips other properties, and stops at a malformed one."""
+def _message_properties(properties: memoryview) -> tuple[tuple[int, ...], list[tuple[str, bytes]]]:
+    """Returns the subscription identifiers and the user properties. It stops at a malformed property."""
     identifiers = []
+    user_properties = []
     position = 0
     while position < len(properties):
         name = properties[position]
@@ -172,11 +179,20 @@ def _subscriptions(properties: memoryview) -> tuple[int, ...]:
         elif name in _FIXED_BYTES:
             position += _FIXED_BYTES[name]
         elif name in _STRINGS:
-            for _ in range(_STRINGS[name]):
-                position += 2 + int.from_bytes(properties[position : position + 2])
+            _, position = _read_string(properties, position)
+        elif name == _USER_PROPERTY:
+            key, position = _read_string(properties, position)
+            value, position = _read_string(properties, position)
+            user_properties.append((str(key, "latin-1"), bytes(value)))
         else:
             break
-    return tuple(identifiers)
+    return tuple(identifiers), user_properties
+
+
+def _read_string(data: memoryview, position: int) -> tuple[memoryview, int]:
+    """Returns the bytes of a string, and the position after it."""
+    end = position + 2 + int.from_bytes(data[position : position + 2])
+    return data[position + 2 : end], end
 
 
 def _grant(body: bytes) -> ConnAck:

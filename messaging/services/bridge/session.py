@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable, Sequence
 from itertools import chain
 
-from messaging.services.bridge import packets
+from messaging.services.bridge import packets, session_marks
 from messaging.services.bridge.backlog import BacklogWatch
 from messaging.services.bridge.connection import MqttConnection
 from messaging.services.bridge.forwarding import WINDOW, Forwarder
@@ -14,7 +14,6 @@ from messaging.services.bridge.packets import Answer, MqttMessage
 from messaging.services.bridge.state import StateFile
 from messaging.services.bridge.subscriptions import Subscriptions, identifier
 from messaging.services.bridge.writing import Waiting
-from messaging.streams import mqtt_losses
 from messaging.streams.devices.route import Route
 
 _BURST = 100
@@ -41,6 +40,8 @@ class Session:
         forwarder: Forwarder,
         state: StateFile,
         count_repeat: Callable[[], None],
+        *,
+        is_stack_broker: bool = False,
     ) -> None:
         """Subscribes, and reports a session that the broker has lost."""
         self._connection = connection
@@ -48,6 +49,8 @@ class Session:
         self._forwarder = forwarder
         self._state = state
         self._count_repeat = count_repeat
+        self._is_stack_broker = is_stack_broker
+        self._marks = session_marks.SessionMarks()
         self._changed_at = self._asked_at = self._busy_at = self._empty_at = time.monotonic()
         self._backlog = BacklogWatch(WINDOW, self._changed_at)
         self._unacknowledged: set[int] = set()
@@ -59,9 +62,9 @@ class Session:
         self._copy_detector = CopyDetector(routes, leaving)
         self._earlier_identifiers = set(map(identifier, self.subscriptions.leaving))
         if state.expects_session and not connection.grant.has_session:
-            state.add_loss(mqtt_losses.SESSION_LOST)
+            state.add_lost_session()
         state.set_filters(self.subscriptions.filters)
-        connection.send(self.subscriptions.begin())
+        connection.send((self._marks.begin() if is_stack_broker else b"") + self.subscriptions.begin())
 
     def read(self, seconds: float) -> float:
         """Hands the packets that have arrived to the forwarder; waits up to `seconds` for the first.
@@ -105,12 +108,40 @@ class Session:
             self._backlog.note_message(self._busy_at)
         if not self._earlier_identifiers.isdisjoint(message.subscriptions):
             self._changed_at = self._busy_at  # it was queued before the pattern changed
-        routes = chain(self._routes, self._state.earlier_routes)
-        route = next((route for route in routes if route.pattern.match(message.topic) is not None), None)
+        route = self._route_of(message.topic)
+        if not self._is_stack_broker and (route is None or "+" in message.topic):
+            message = message._replace(topic=self._as_published(message.topic))
+            route = self._route_of(message.topic)
         is_copy = route is not None and self._copy_detector.is_copy(message, route.stream)
         self._forwarder.take(message, route, is_copy=is_copy)
 
+    def _route_of(self, topic: str) -> Route | None:
+        routes = chain(self._routes, self._state.earlier_routes)
+        return next((route for route in routes if route.pattern.match(topic) is not None), None)
+
+    def _as_published(self, topic: str) -> str:
+        """Undoes what can be known of RabbitMQ's changes: it delivers `*` as `+`, and `.` as `/`.
+
+        No device may publish to a topic with `+`, and other brokers send only what matches a pattern.
+        """
+        topic = topic.replace("+", "*")
+        if self._route_of(topic):
+            return topic
+        routes = chain(self._routes, self._state.earlier_routes)
+        return next(filter(None, (route.pattern.with_dots(topic) for route in routes)), topic)
+
+    def _take_mark(self, answer: Answer) -> None:
+        request = self._marks.take(answer)
+        if self._marks.are_set:
+            self._state.note_marks()
+        elif self._marks.were_missing and self._state.has_marks:
+            self._state.add_lost_session()
+        self._connection.send(request)
+
     def _take_answer(self, answer: Answer) -> None:
+        if answer.packet_id == session_marks.PACKET_ID:
+            self._take_mark(answer)
+            return
         self.subscriptions.take(answer)
         if self.subscriptions.filters != self._state.filters:
             self._state.set_filters(self.subscriptions.filters)

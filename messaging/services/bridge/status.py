@@ -10,22 +10,23 @@ from prometheus_client import CollectorRegistry, Counter, Gauge
 
 from messaging.services.bridge.forwarding import Delay, Forwarder
 from messaging.services.bridge.state import StateFile
+from messaging.services.bridge.unrouted import UnroutedTopics
 from messaging.services.bridge.writing import COPY, INVALID, TOO_LARGE, UNROUTED, WRITTEN, Waiting
 from messaging.services.http_server import Pages, json_response, metrics_response
 from messaging.streams import mqtt_losses
+from messaging.streams.devices.route import Route
 
 _STUCK_SECONDS = 120.0
 _SILENT_SECONDS = 10.0
 """A broker that sends nothing for so long while a message waits may have a full window."""
 _NAMED_DELAYS = 3
-_TOPIC_CHARACTERS = 200
 
 
 class BridgeStatus:
     """The bridge sets the attributes, and the threads of the HTTP server read them."""
 
     def __init__(
-        self, url: str, streams: Sequence[str], asked_seconds: int, forwarder: Forwarder, state: StateFile
+        self, url: str, routes: Sequence[Route], asked_seconds: int, forwarder: Forwarder, state: StateFile
     ) -> None:
         """`asked_seconds` is the session expiry that the bridge asks for."""
         self.is_connected = False
@@ -34,7 +35,8 @@ class BridgeStatus:
         self.held: dict[str, str] = {}
         """By topic, why an operator's command has stopped the bridge from writing to it."""
         self.caught_up_at = self.last_turn_at = time.monotonic()
-        self._last_unrouted: dict[str, Any] | None = None
+        streams = [route.stream for route in routes]
+        self._unrouted = UnroutedTopics([route.pattern for route in routes])
         self._url = url
         self._streams = streams
         self._asked_seconds = asked_seconds
@@ -55,7 +57,7 @@ class BridgeStatus:
         stream = done.route.stream if done.route else ""
         self._messages[stream, done.outcome].inc()
         if done.outcome == UNROUTED:
-            self._last_unrouted = {"topic": done.message.topic[:_TOPIC_CHARACTERS], "at": done.arrived_ms}
+            self._unrouted.add(done.message.topic, done.arrived_ms)
         if done.message.is_repeat:
             self._repeats.inc()
         if done.ignored_fields:
@@ -79,6 +81,7 @@ class BridgeStatus:
 
     def _plain(self) -> dict[str, Any]:
         delays = self._forwarder.delays()
+        unrouted = self._unrouted.plain()
         blocking, effect = self._blocking(delays)
         problems = [
             self.broker_problem,
@@ -95,7 +98,8 @@ class BridgeStatus:
             "waiting": [_plain_delay(delay) for delay in delays],
             "blockedBy": blocking or None,
             "held": self.held,
-            "lastUnrouted": self._last_unrouted,
+            "lastUnrouted": max(unrouted, key=lambda topic: topic["at"], default=None),
+            "unrouted": unrouted,
             "sessionSeconds": {"asked": self._asked_seconds, "granted": self.granted_seconds},
             "losses": [{"cause": cause, "at": loss["at"]} for cause, loss in self._state.losses.items()],
         }

@@ -16,13 +16,13 @@ import zlib
 from collections.abc import Iterable
 from itertools import count
 
-from messaging.services.bridge import packets
+from messaging.services.bridge import packets, session_marks
 from messaging.services.bridge.packets import Answer, ConnAck
 
 LEAVING = 1
 JOINING = 2
 _GRANTED_QOS_1 = 1
-_PACKET_IDS = 2**16 - 1
+_PACKET_IDS = session_marks.PACKET_ID - 1
 
 
 def identifier(topic_filter: str) -> int:

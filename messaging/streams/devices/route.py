@@ -1,19 +1,18 @@
 """Turns the payload of an MQTT message into records of its stream, or into a dead letter. Pure."""
 
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import lru_cache
-from itertools import islice, product
 from typing import Any, NamedTuple, Self
 from zoneinfo import ZoneInfo
 
 from messaging.languages import time_limit
 from messaging.languages.interface import Coder, TooLargeError, WireError
 from messaging.languages.shape import declares_more, remove_unknown
-from messaging.streams.dead_letters import MQTT_TOPIC_HEADER, DeadLetterClass, queue_name
-from messaging.streams.devices import reading, rejected, times, zones
+from messaging.streams.dead_letters import DeadLetterClass, queue_name
+from messaging.streams.devices import keys, reading, rejected, times, zones
 from messaging.streams.devices.rejected import KEPT_BYTES
+from messaging.streams.devices.traces import Trace
 from messaging.streams.model import PayloadRules, StreamEntry
 from messaging.streams.mqtt import Pattern
 
@@ -32,8 +31,8 @@ _SMALL_BYTES = 1000
 """A message up to this size is converted without a time limit, unless its schema is costly to check."""
 _FRAME_BYTES = 150
 """What Kafka's format and compression add to a batch with one record, and the name of its header."""
-_WHOLE_NUMBER = re.compile(r"0|-?[1-9][0-9]{0,18}")
-_MOST_READINGS = 16
+_TRACE_FRAME_BYTES = 30
+"""The names of the two trace headers, and their lengths."""
 _PLAIN_JSON = PayloadRules()
 _declares_more = lru_cache(1024)(declares_more)
 
@@ -135,13 +134,38 @@ class Route:
         except RecursionError:
             raise WireError("the message is nested too deeply") from None
 
+    def traced(self, records: Sequence[OutgoingRecord], trace: Trace) -> Sequence[OutgoingRecord]:
+        """Adds the trace to each record that has room for it: Kafka must not refuse one for its trace."""
+        if not trace:
+            return records
+        room = self.limit - _TRACE_FRAME_BYTES - sum(len(value) for _, value in trace)
+        return [
+            record._replace(headers=record.headers + trace) if _size(record) <= room else record
+            for record in records
+        ]
+
     def dead_letter(
-        self, topic: str, payload: bytes, reason: str, arrived_ms: int, *, is_cut: bool = False
+        self,
+        topic: str,
+        payload: bytes,
+        reason: str,
+        arrived_ms: int,
+        *,
+        is_cut: bool = False,
+        trace: Trace = (),
+        of_value: Coder | None = None,
+        of_key: Coder | None = None,
     ) -> OutgoingRecord:
         """Returns the dead letter that keeps a payload, or with `is_cut` its beginning."""
+        levels = dict(zip(self.pattern.names, self.pattern.match(topic) or (), strict=False))
+        known = dict(self.rules.constants)
+        of_payload = [name for name in of_key.fields or () if name not in levels] if of_key else []
+        if of_payload and of_value and len(payload) <= self.limit:
+            known |= keys.fields_in(payload, of_payload, of_value)
+        key = keys.of_dead_letter("/".join(levels.values()) or topic, levels, known, of_key)
         headers = rejected.headers(topic, reason, arrived_ms, len(payload) if is_cut else None)
         kept = payload[:KEPT_BYTES] if is_cut else payload
-        return OutgoingRecord(self.queue, kept, headers[MQTT_TOPIC_HEADER], tuple(headers.items()))
+        return OutgoingRecord(self.queue, kept, key, (*headers.items(), *trace))
 
 
 @dataclass(slots=True)
@@ -270,8 +294,7 @@ class _Conversion:
             except WireError as error:
                 kind = TooLargeError if isinstance(error, TooLargeError) else WireError
                 raise kind(f"element {number} of {len(contents)}: {error}") from None
-            size = len(record.value) + len(record.key) + len(self._topic)
-            size += _FRAME_BYTES + size // 1000
+            size = _size(record)
             if size > route.limit:
                 raise TooLargeError(
                     f"element {number} needs {size} bytes, and {route.stream} takes at most {route.limit}"
@@ -294,7 +317,7 @@ class _Conversion:
         if self._levels.keys() <= self._of_value.shape.text_fields:
             return self._written(content, self._levels, is_text=True)
         reasons = []
-        for levels in _readings(tuple(self._levels.values())):
+        for levels in keys.readings(tuple(self._levels.values())):
             time_limit.check()
             try:
                 return self._written(content, dict(zip(self._levels, levels, strict=True)), is_text=False)
@@ -316,8 +339,8 @@ class _Conversion:
         of_payload = [name for name in of_key.fields or () if name not in fields] if of_key else ()
         if of_payload or not is_text:
             fields = of_value.read_fields(data, content, (*fields, *of_payload))
-            _refuse_other_numbers(fields, self._levels)
-        key = _key(self._key_text, fields, of_key)
+            keys.refuse_other_numbers(fields, self._levels)
+        key = keys.of_message(self._key_text, fields, of_key)
         return OutgoingRecord(self._route.stream, data, key, ((TOPIC_HEADER, self._topic),))
 
     def _filled(self, content: Any, fields: Mapping[str, str | int]) -> Any:
@@ -337,29 +360,7 @@ class _Conversion:
         return filled
 
 
-def _readings(levels: tuple[str, ...]) -> Iterator[tuple[str | int, ...]]:
-    """Yields the levels as text, and then with numbers for fields that take no text."""
-    yield levels
-    choices = ((level, int(level)) if _WHOLE_NUMBER.fullmatch(level) else (level,) for level in levels)
-    yield from islice(product(*choices), 1, _MOST_READINGS)
-
-
-def _refuse_other_numbers(written: Any, levels: Mapping[str, str]) -> None:
-    """Protobuf reads 07 as 7, which is another device."""
-    for name, level in levels.items():
-        if type(written.get(name)) is int and str(written[name]) != level:
-            raise WireError(f"{name} is {level} in its topic, and takes a plain whole number")
-
-
-def _key(text: str, written: Any, of_key: Coder | None) -> bytes:
-    """Returns the key that a producer of the same message would write, so that both get one partition."""
-    if of_key is None:
-        return text.encode(errors="replace")
-    if of_key.fields is None:
-        try:
-            return of_key.write(text)
-        except WireError:
-            return of_key.write(int(text) if _WHOLE_NUMBER.fullmatch(text) else text)
-    if not isinstance(written, dict):
-        raise WireError("it is not a JSON object")
-    return of_key.write({name: written[name] for name in of_key.fields if name in written})
+def _size(record: OutgoingRecord) -> int:
+    """Returns the most that a batch with only this record can take."""
+    size = len(record.value) + len(record.key) + sum(len(value) for _, value in record.headers)
+    return size + _FRAME_BYTES + size // 1000

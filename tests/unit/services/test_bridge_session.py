@@ -1,5 +1,6 @@
 """What the bridge acknowledges and unsubscribes, for brokers that behave unlike those of the proofs."""
 
+import re
 from collections import deque
 
 import pytest
@@ -155,3 +156,65 @@ def test_a_trickle_ends_the_earlier_filter_unless_it_was_queued_before_the_chang
         bridge.turn(message("earlier/a", number, subscriptions=came_for), seconds=0.1)
 
     assert len(bridge.line.sent[UNSUBSCRIBE]) == unsubscribed
+
+
+@pytest.mark.parametrize(
+    ("is_stack_broker", "delivered", "topic"),
+    [
+        (False, "v1/0/a/up", "v1.0/a/up"),
+        (False, "v1/0/a+b/up", "v1.0/a*b/up"),
+        (False, "v1/1/a/up", "v1/1/a/up"),
+        (True, "v1/0/a/up", "v1/0/a/up"),
+    ],
+)
+def test_what_another_rabbitmq_has_changed_in_a_topic_is_restored(is_stack_broker, delivered, topic):
+    routes = [Route.of_plain({"stream": "s", "pattern": "v1.0/{id}/up", "queue": "s.dlq", "limit": 1000})]
+    line = Line()
+    forwarder = Forwarder(routes, None, None)
+    reading = Session(line, routes, forwarder, StateFile(None, routes), None, is_stack_broker=is_stack_broker)
+
+    line.incoming.append(message(delivered, 1))
+    reading.read(0)
+
+    assert [(each.message.topic, bool(each.route)) for each in forwarder.waiting] == [(topic, "." in topic)]
+
+
+class StackBroker(Line):
+    """Always reports a session, and answers only so many requests."""
+
+    def __init__(self, filters, answers):
+        super().__init__()
+        self.filters = filters
+        self.answers = answers
+
+    def send(self, data):
+        rest = bytearray(data)
+        while rest and self.answers >= 0:
+            start, end = packets.bounds(rest)
+            name = re.search(rb"[$s][a-z]+/[\w/+]+", rest[start:end])[0]
+            code = 1 if rest[0] == SUBSCRIBE else 0 if name in self.filters else 0x11
+            (self.filters.add if rest[0] == SUBSCRIBE else self.filters.discard)(name)
+            if self.answers:
+                self.incoming.append(Answer(int.from_bytes(rest[start : start + 2]), code, ""))
+            self.answers -= 1
+            del rest[:end]
+
+
+def losses_after_connecting(folder, filters, answers=100):
+    state = StateFile(folder, [ROUTE])
+    forwarder = Forwarder([ROUTE], None, None)
+    Session(StackBroker(filters, answers), [ROUTE], forwarder, state, None, is_stack_broker=True).read(0)
+    return list(state.losses)
+
+
+@pytest.mark.parametrize("answers", range(5))
+def test_only_a_new_queue_at_the_stacks_broker_is_a_loss_wherever_a_connection_ends(tmp_path, answers):
+    filters = set()
+    assert losses_after_connecting(tmp_path, filters) == []
+    losses_after_connecting(tmp_path, filters, answers)
+    assert losses_after_connecting(tmp_path, filters) == []
+
+    filters.clear()
+    losses_after_connecting(tmp_path, filters, answers)
+
+    assert losses_after_connecting(tmp_path, filters) == ["session_lost"]

@@ -51,6 +51,14 @@ def test_only_a_whole_payload_that_fits_is_replayed(dead_letter, fate):
     assert decide(dead_letter).fate is fate
 
 
+def test_each_replayed_element_continues_the_devices_trace():
+    trace = (("traceparent", b"00-%s-%s-01" % (b"a" * 32, b"b" * 16)), ("tracestate", b"a=1"))
+
+    messages = decide(letter(b"[1, 2]", trace=trace)).messages
+
+    assert [set(trace) <= set(message["headers"]) for message in messages] == [True, True]
+
+
 def test_a_compacted_stream_takes_payloads_only_in_the_order_of_their_arrival():
     newest = NewestRecords({b"a"}, [Record(topic="s", partition=0, offset=0, timestamp=50, key=b"a")])
     arrivals = [(50, 1), (51, 3), (51, 2), (51, 4)]

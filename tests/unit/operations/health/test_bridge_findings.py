@@ -7,6 +7,8 @@ import pytest
 
 from messaging.cluster.findings import Severity
 from messaging.operations.health import bridge
+from messaging.services.bridge.unrouted import UnroutedTopics
+from messaging.streams.mqtt import Pattern
 
 RELEASED = {"broker": "mqtt://m", "connected": True, "behindSeconds": 0, "problem": "", "streams": ["s"]}
 
@@ -39,12 +41,30 @@ def test_each_fault_in_the_status_degrades_the_platform(members, kinds):
 
 @pytest.mark.parametrize(("hours", "grades"), [(0, [Severity.DEGRADED]), (2, [Severity.HEALTHY]), (200, [])])
 def test_a_possible_loss_is_a_fault_for_an_hour_and_then_a_hint(hours, grades):
-    loss = {"cause": "killed", "at": round((time.time() - hours * 3600) * 1000)}
+    loss = {"cause": "session_lost", "at": round((time.time() - hours * 3600) * 1000)}
 
     assert findings(losses=[loss]) == [("bridge-possible-loss", grade) for grade in grades]
 
 
-def test_a_message_without_a_route_is_a_hint():
-    last = {"topic": "a/b", "at": round(time.time() * 1000)}
+def unrouted(*topics, hours=0):
+    noted = UnroutedTopics([Pattern("devices/{id}/readings"), Pattern("zigbee2mqtt/{name}")])
+    for topic in topics:
+        noted.add(topic, round((time.time() - hours * 3600) * 1000))
+    return noted.plain()
 
-    assert findings(lastUnrouted=last) == [("bridge-unrouted", Severity.HEALTHY)]
+
+@pytest.mark.parametrize(
+    "typo", ["devices/a/reading", "Devices/a/readings", "/devices/a/readings/", "device/a/raedings"]
+)
+def test_a_typo_is_a_hint_for_a_day_however_many_commands_follow(typo):
+    topics = [typo, *(f"devices/{number}/commands" for number in range(5000))]
+
+    assert findings(unrouted=unrouted(*topics)) == [("bridge-unrouted", Severity.HEALTHY)]
+    assert findings(unrouted=unrouted(typo, hours=25)) == []
+    assert len(unrouted(*topics)) < 200
+
+
+@pytest.mark.parametrize("topic", ["devices/a/commands", "zigbee2mqtt/bridge/logging", "other"])
+def test_another_topic_without_a_route_is_only_in_the_summary(topic):
+    assert findings(unrouted=unrouted(topic)) == []
+    assert topic in bridge.summary(RELEASED | {"unrouted": unrouted(topic)})
