@@ -25,7 +25,7 @@ The parts that ``KafkaPlatform`` puts together, by module:
 * ``canary``: a client that writes and reads probes through every broker.
 * ``backup``: the continuous backup.
 * ``bridge``: the MQTT bridge, which writes the messages of devices to streams.
-* ``services``: declares the services, among them the MQTT broker Mosquitto.
+* ``services``: declares the services, among them the MQTT broker RabbitMQ.
 
 The supporting code:
 

@@ -43,7 +43,7 @@ class KafkaPlatform(pulumi.ComponentResource):
 
     The platform runs its own brokers on Docker, or uses the existing cluster in the argument ``kafka``.
     Depending on its arguments, it also runs the Schema Registry, HAProxy, a web page, monitoring, a canary,
-    a continuous backup, and the MQTT bridge with Mosquitto.
+    a continuous backup, and the MQTT bridge with RabbitMQ.
 
     Pass the keys of :class:`KafkaPlatformArgs` as keywords, or as one dictionary. Only ``environment`` is
     required: ``KafkaPlatform("shop", environment="dev")``. The name is the default prefix of containers,

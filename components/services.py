@@ -87,6 +87,11 @@ def _containers(name: str, args: ServiceArgs, base: Foundation) -> None:
     OtherService(name, args, base.hosts.options)
 
 
+def _mqtt(name: str, args: ServiceArgs, base: Foundation) -> None:
+    # The MQTT broker needs nothing of Kafka, so it boots beside the brokers.
+    OtherService(name, replace(args, depends_on=[*base.hosts.ready, *base.logins]), base.hosts.options)
+
+
 def _ui(_name: str, args: ServiceArgs, base: Foundation) -> None:
     # The UI starts after the brokers, which need the CPU while they start.
     args = replace(args, depends_on=[*base.hosts.ready, *base.logins, base.kafka_ready])
@@ -122,6 +127,7 @@ _DECLARATIONS: dict[str, Callable[[str, ServiceArgs, Foundation], None]] = {
     naming.MONITORING: _monitoring,
     naming.CANARY: _canary,
     naming.BACKUP: _backup,
+    naming.MQTT: _mqtt,
     naming.BRIDGE: _bridge,
 }
-"""The services that have their own component. Every other service is declared as an ``OtherService``."""
+"""The services with their own component or order. Every other one is an ``OtherService`` that starts last."""

@@ -159,8 +159,10 @@ _MONITORING = Image(
     parent=_BASE,
     site_key="monitoring",
 )
-IMAGES = {
-    image.role: image
-    for image in (_BASE, _JAVA, _KAFKA, _REGISTRY, _HAPROXY, _PYTHON, _CONSOLE, _SERVICES, _MONITORING)
-}
+# Earlier releases, which may share the site file, refuse a new key there. They ignore this one.
+_RABBITMQ = Image(
+    role="rabbitmq", version="4.0", title="RabbitMQ, the MQTT broker", parent=_BASE, site_key="mosquitto"
+)
+_ALL = (_BASE, _JAVA, _KAFKA, _REGISTRY, _HAPROXY, _PYTHON, _CONSOLE, _SERVICES, _MONITORING, _RABBITMQ)
+IMAGES = {image.role: image for image in _ALL}
 """All images by role, each after its parent and its tools."""

@@ -3,15 +3,18 @@
 import json
 from collections.abc import Iterable
 
-from messaging.components.plan import health_checks, service_settings
+from messaging.components.plan import health_checks, rabbitmq, service_settings
 from messaging.components.plan.blueprint import Blueprint
 from messaging.components.plan.service import ServicePlan
 from messaging.components.plan.topology import Topology
+from messaging.config.mqtt_settings import Mqtt
 from messaging.config.rules import FOREVER
+from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings
-from messaging.conventions import ports
 from messaging.conventions.naming import BRIDGE
+from messaging.devices import rabbit_rules
 from messaging.security import own_users
+from messaging.security.credentials import FOLDER
 from messaging.services.settings_file import PORT
 from messaging.streams import rights
 from messaging.streams.devices.route import Route
@@ -34,16 +37,8 @@ def service(settings: Settings, cluster: Topology, streams: Iterable[StreamEntry
     values = {
         "kafka": service_settings.kafka(settings, cluster)
         | service_settings.registry(settings, settings.host),
-        "mqtt": {
-            "url": mqtt.url or f"mqtt://{mosquitto_name(settings)}:{ports.MQTT}",
-            "clientId": client_id(settings),
-            "user": mqtt.user,
-            "password": mqtt.password,
-            "authority": mqtt.authority,
-            "pair": mqtt.pair,
-        },
-        **({} if mqtt.session_seconds == FOREVER else {"sessionSeconds": mqtt.session_seconds}),
-        "lossReports": not mqtt.url,
+        "mqtt": _login_at_url(settings, mqtt) if mqtt.url else _login_at_rabbitmq(settings),
+        **({"sessionSeconds": mqtt.session_seconds} if mqtt.url and mqtt.session_seconds != FOREVER else {}),
         "stateFolder": _STATE,
         "routes": [route.to_plain() for route in routes],
         **({"unsavedRoutes": unsaved} if unsaved else {}),
@@ -64,7 +59,7 @@ def service(settings: Settings, cluster: Topology, streams: Iterable[StreamEntry
         user=own_users.BRIDGE if settings.security.is_on else "",
         is_confined=True,
     )
-    own_url = f"mqtt://{settings.host.advertised}:{ports.MQTT + settings.port_offset}"
+    own_url = rabbitmq.url(settings.security, settings.host.advertised, settings.port_offset)
     return ServicePlan(
         containers=(bridge,),
         metrics={BRIDGE: (f"{name}:{PORT}",)},
@@ -84,19 +79,36 @@ def dropped_routes(deployed_file: str, streams: Iterable[StreamEntry]) -> dict[s
 
 
 def client_id(settings: Settings) -> str:
-    """Returns the name of the bridge's session at the MQTT broker."""
+    """Returns the name of the bridge's session at the broker in ``mqtt.url``."""
     chosen = settings.mqtt.client_id if settings.mqtt else ""
     return chosen or f"{settings.owner.project}-{settings.owner.stack}-{container_name(settings)}"
-
-
-def mosquitto_name(settings: Settings) -> str:
-    """Returns the container to which the bridge connects without `mqtt.url`."""
-    return settings.owner.name(f"mosquitto{settings.deployment.suffix}")
 
 
 def container_name(settings: Settings) -> str:
     """Returns the name of the bridge's container."""
     return settings.owner.name(f"mqtt-bridge{settings.deployment.suffix}")
+
+
+def _login_at_url(settings: Settings, mqtt: Mqtt) -> dict[str, str]:
+    return {
+        "url": mqtt.url,
+        "clientId": client_id(settings),
+        "user": mqtt.user,
+        "password": mqtt.password,
+        "authority": mqtt.authority,
+        "pair": mqtt.pair,
+    }
+
+
+def _login_at_rabbitmq(settings: Settings) -> dict[str, str]:
+    url = rabbitmq.url(settings.security, rabbitmq.container_name(settings))
+    login = {"url": url, "clientId": rabbit_rules.BRIDGE}
+    if settings.security.step not in SWITCHED:
+        return login | {"user": rabbit_rules.BRIDGE_WITHOUT_LOGIN}
+    return login | {
+        "authorityFile": f"{FOLDER}/{rabbit_rules.AUTHORITY_FILE}",
+        "pairFile": f"{FOLDER}/{rabbit_rules.PAIR_FILE}",
+    }
 
 
 def _rules(routes: Iterable[Route]) -> tuple[AclRule, ...]:

@@ -10,7 +10,7 @@ from messaging.components.plan import (
     kafka_ui,
     load_balancer,
     monitoring,
-    mosquitto,
+    rabbitmq,
     schema_registry,
 )
 from messaging.components.plan.service import ServicePlan
@@ -28,7 +28,7 @@ PLANNERS: dict[str, Planner] = {
     naming.UI: kafka_ui.service,
     naming.CANARY: canary.service,
     naming.BACKUP: backup.service,
-    naming.MQTT: mosquitto.service,
+    naming.MQTT: rabbitmq.service,
     naming.BRIDGE: bridge.service,
     naming.DISK_GUARD: disk_guard.service,
 }

@@ -26,7 +26,7 @@ class ImagesArgs(TypedDict, total=False):
     """The image to run instead of the default one."""
     load_balancer: str | None
     """The image to run instead of the default one."""
-    mosquitto: str | None
+    rabbitmq: str | None
     """The image to run instead of the default one."""
     prometheus: str | None
     """The image to run instead of the default one."""
@@ -116,7 +116,7 @@ class ClusterArgs(TypedDict, total=False):
     cpus: int | None
     """CPU limit of a Kafka node, which also sets its number of threads; 0: none."""
     open_files: int | None
-    """Limit of open files of a Kafka node, HAProxy and Mosquitto."""
+    """Limit of open files of a Kafka node, HAProxy and RabbitMQ."""
     data_folder: str | None
     """A folder on a mounted disk of the Docker host, for the data of the Kafka nodes."""
     ready_timeout: str | None
@@ -310,7 +310,7 @@ class MqttArgs(TypedDict, total=False):
     session_expiry: str | None
     """How long the broker must keep that session without the bridge."""
     memory: str | None
-    """Memory limit of the stack's Mosquitto, which sets the size of its queues."""
+    """Memory limit of the stack's RabbitMQ."""
     user: str | None
     """The user who logs in there."""
     authority: str | Path | None
@@ -413,7 +413,7 @@ class KafkaPlatformArgs(TypedDict, total=False):
     disk_guard: DiskGuardArgs | None
     """The service that holds producers back while a broker's disk is nearly full."""
     mqtt: MqttArgs | None
-    """The bridge that writes MQTT messages to streams, from the platform's Mosquitto or your broker."""
+    """The bridge that writes MQTT messages to streams, from the platform's RabbitMQ or your broker."""
     mqtt_password: Input[str] | None
     """The password of `mqtt.user`."""
     mqtt_key: Input[str] | None

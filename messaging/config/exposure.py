@@ -18,9 +18,9 @@ _ALLOW = phrase(". If you trust everybody on that network, allow it: ", override
 
 
 def check_listeners(
-    config: Fields, hosts: Sequence[Host], security: Security, overrides: Collection[str], *, mosquitto: bool
+    config: Fields, hosts: Sequence[Host], security: Security, overrides: Collection[str]
 ) -> None:
-    """Refuse ports beyond loopback that ask for no login; ``mosquitto`` if the stack runs its own."""
+    """Refuse ports beyond loopback that ask for no login."""
     if not (reach := _reach(hosts, overrides)):
         return
     if not security.has_users:
@@ -33,9 +33,6 @@ def check_listeners(
         problem = f"is {security.step}, so {reach} use the plaintext listeners without a login"
         remedy = "Finish the transition before you publish the ports beyond 127.0.0.1"
         config.fault("security.transition", phrase(f"{problem}. {remedy}", _ALLOW))
-    elif mosquitto:
-        problem = f"would run an anonymous broker, so {reach} write as any device"
-        config.fault("mqtt.enabled", phrase(f"{problem}. Name a broker with logins in mqtt.url", _ALLOW))
 
 
 def check_beside_existing(config: Fields, hosts: Sequence[Host], overrides: Collection[str]) -> None:

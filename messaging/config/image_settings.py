@@ -30,7 +30,7 @@ class Images:
     """By role; empty without monitoring. Optional roles that the source lacks are left out."""
     services: str = ""
     """Runs the backup, the canary, the disk guard and the bridge; empty if none of them runs."""
-    mosquitto: str = ""
+    rabbitmq: str = ""
     python: str = ""
     """The public image on which ``pulumi up`` builds the project's own; empty if it builds none."""
     built_console: str = ""
@@ -57,8 +57,9 @@ def built_by_role(built: Section) -> dict[str, str]:
     """Return the image for each role, from the images in the site file."""
     offered: dict[str, Any] = dict.fromkeys(keys.BUILT_TOGETHER, built["monitoring"])
     offered |= {role: image for role, image in built.items() if image}
-    # The site file names neither: earlier releases, which may share that file, refuse unknown keys.
-    offered[keys.SERVICES] = offered[keys.MOSQUITTO] = built[CONSOLE].replace("/console:", "/services:")
+    # The site file has no keys for these: earlier releases, which may share that file, refuse unknown ones.
+    offered[keys.SERVICES] = built[CONSOLE].replace("/console:", "/services:")
+    offered.setdefault(keys.RABBITMQ, offered.pop(keys.MOSQUITTO, ""))
     return offered
 
 
@@ -75,8 +76,9 @@ def read_images(
         pins = sources.open(PINS_FILE, messaging.DATA / PINS_FILE)
         offered = {role: keys.IMAGE.read(pins, role, "") for role in keys.ROLES if pins.has(role)}
         pins.has(keys.PYTHON)
+        pins.has(keys.MOSQUITTO)  # a project's own list may be older than RabbitMQ
         pins.done()
-        offered.setdefault(keys.MOSQUITTO, _packaged(keys.MOSQUITTO))
+        offered.setdefault(keys.RABBITMQ, _packaged(keys.RABBITMQ))
         if own := [
             role
             for role in (CONSOLE, keys.SERVICES)
@@ -97,7 +99,7 @@ def release_warning(images: Images, stack: str, *, are_arguments: bool) -> str:
 
     ``are_arguments`` if a ``KafkaPlatform`` names the images, and not the stack's file.
     """
-    own = {CONSOLE: images.ui, keys.SERVICES: images.services, keys.MOSQUITTO: images.mosquitto}
+    own = {CONSOLE: images.ui, keys.SERVICES: images.services}
     outdated = {f"images.{role}": own[role] for role in own if own_image.is_of_another_release(own[role])}
     if not outdated:
         return ""

@@ -95,7 +95,9 @@ BUILT_TOGETHER = ("prometheus", "alertmanager", "nodeExporter")
 MONITORING_ROLES = (*BUILT_TOGETHER, "kafkaExporter", "grafana")
 SERVICES = "services"
 PYTHON = "python"
+RABBITMQ = "rabbitmq"
 MOSQUITTO = "mosquitto"
+"""The site file names RabbitMQ's image under this key, which earlier releases accept there."""
 ROLES = (
     "kafka",
     "schemaRegistry",
@@ -103,7 +105,7 @@ ROLES = (
     "console",
     SERVICES,
     "loadBalancer",
-    MOSQUITTO,
+    RABBITMQ,
     *MONITORING_ROLES,
 )
 
@@ -156,7 +158,7 @@ KEYS = (  # a table is easier to read than five lines for each key
         "CPU limit of a Kafka node, which also sets its number of threads; 0: none",
         deployment_field="cpus"),
     Key("cluster.openFiles", integer(4096, 1_048_576),
-        "limit of open files of a Kafka node, HAProxy and Mosquitto", deployment_field="open_files"),
+        "limit of open files of a Kafka node, HAProxy and RabbitMQ", deployment_field="open_files"),
     Key("cluster.dataFolder", _FOLDER,
         "a folder on a [mounted disk](../disks.md) of the Docker host, for the data of the Kafka nodes",
         follows="Docker's own disk"),
@@ -296,13 +298,12 @@ KEYS = (  # a table is easier to read than five lines for each key
         follows="on with `mqtt.url`"),
     Key("mqtt.url",
         text("an address", rf"mqtts?://{_MACHINE}(:{_PORT})?/?", example="mqtts://mqtt.example.org"),
-        "your MQTT broker, as the containers reach it", follows="a Mosquitto of the stack"),
+        "your MQTT broker, as the containers reach it", follows="a RabbitMQ of the stack"),
     Key("mqtt.clientId", text("an id", r"[!-~]{1,128}"), "the name of the bridge's session there",
         follows="project, stack and container"),
     Key("mqtt.sessionExpiry", RETENTION, "how long the broker must keep that session without the bridge",
         "forever"),
-    Key("mqtt.memory", size(128), "memory limit of the stack's Mosquitto, which sets the size of its queues",
-        "1g"),
+    Key("mqtt.memory", size(512), "memory limit of the stack's RabbitMQ", "1g"),
     Key("mqtt.user", text("a name"), "the user who logs in there"),
     Key("mqtt.authority", path("a file", example="certificates/mqtt-ca.pem"),
         "the CA certificate of that broker", follows="the system's"),

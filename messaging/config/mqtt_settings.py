@@ -10,6 +10,7 @@ from messaging.config.existing_cluster import certificate_file
 from messaging.config.fields import Fields, Section
 from messaging.config.hosts import Host, is_loopback
 from messaging.config.rules import FOREVER
+from messaging.config.security import DONE, Security
 from messaging.texts.phrases import bare_key, phrase
 
 PASSWORD = "mqttPassword"  # noqa: S105 - a name
@@ -22,12 +23,12 @@ class Mqtt:
     """An MQTT broker, and the bridge's login there."""
 
     url: str
-    """Empty for the platform's own Mosquitto."""
+    """Empty for the platform's own RabbitMQ."""
     client_id: str = ""
     """Empty for an id that is derived from the stack."""
     session_seconds: int = FOREVER
     memory_mib: int = 1024
-    """The memory limit of the platform's own Mosquitto."""
+    """The memory limit of the platform's own RabbitMQ."""
     user: str = ""
     password: str = field(default="", repr=False)
     authority: str = ""
@@ -38,7 +39,7 @@ class Mqtt:
     """From the state: the routes of a bridge before 0.6.0, which had no volume to save them in."""
 
 
-def read_mqtt(values: Section, config: Fields, root: Path, host: Host) -> Mqtt | None:
+def read_mqtt(values: Section, config: Fields, root: Path, host: Host, security: Security) -> Mqtt | None:
     """Read ``mqtt`` and its secrets from all values; None for a stack without a bridge."""
     section = values["mqtt"]
     password = values[PASSWORD]
@@ -60,18 +61,19 @@ def read_mqtt(values: Section, config: Fields, root: Path, host: Host) -> Mqtt |
             config.fault(f"mqtt.{name}", "is given, but mqtt.url has no TLS. It must begin with mqtts://")
     if url and config.section("mqtt").has_value("memory"):
         config.fault(
-            "mqtt.memory", "is for the stack's Mosquitto, which does not run with mqtt.url. Remove it"
+            "mqtt.memory", "is for the stack's RabbitMQ, which does not run with mqtt.url. Remove it"
         )
     if url and is_loopback(urlsplit(url).hostname or ""):
         problem = "which in a container is the container itself. Give the broker's address in the network"
         config.fault("mqtt.url", f"is {url}, {problem}")
     if is_production and url and not (section["user"] or section["certificate"]):
         config.fault("mqtt.url", "needs a login in production. Give mqtt.user or mqtt.certificate")
-    if is_production and not url and not is_loopback(host.bind_address):
+    if is_production and not url and security.step != DONE and not is_loopback(host.bind_address):
         problem = (
             f"would run an anonymous broker on {host.bind_address}, where anybody could write as any device"
         )
-        config.fault("mqtt.enabled", f"{problem}. Name a broker with logins in mqtt.url")
+        remedy = "Finish security.transition first" if security.is_on else "Set security.profile"
+        config.fault("mqtt.enabled", f"{problem}. {remedy}, so that devices log in")
     certificate = certificate_file(section["certificate"], "mqtt.certificate", config, root)
     return Mqtt(
         url=url,

@@ -84,7 +84,7 @@ _SECTION_MEANINGS = {
     "backup": "the continuous backup to a folder or an S3 bucket",
     "canary": "the canary, which writes and reads probes through every broker",
     "diskGuard": "the service that holds producers back while a broker's disk is nearly full",
-    "mqtt": "the bridge that writes MQTT messages to streams, from the platform's Mosquitto or your broker",
+    "mqtt": "the bridge that writes MQTT messages to streams, from the platform's RabbitMQ or your broker",
     "security": "TLS, authentication and users",
     "security.users": "chosen passwords, and further users with the ACLs of a service, by user name",
     "docker": "the Docker engine that runs the platform, and further labels for its containers",

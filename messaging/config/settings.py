@@ -257,7 +257,7 @@ def read(sources: Sources) -> Settings:
         names = [host.name for host in all_hosts] if len(all_hosts) > 1 else list(values["hosts"])
         is_reachable = bool(existing or (balancer and transition in SWITCHED))
         backup_settings.check_host(backup.host, names, config, is_reachable=is_reachable)
-    mqtt = read_mqtt(values, config, root, all_hosts[0])
+    mqtt = read_mqtt(values, config, root, all_hosts[0], security)
     roles = [
         *(() if existing else ("kafka", "schemaRegistry")),
         *([_UI_ROLES[product]] if product else ()),
@@ -265,7 +265,7 @@ def read(sources: Sources) -> Settings:
         *(() if existing else registry_proxy(values["images"], source, site["images"])),
         *(keys.MONITORING_ROLES if monitoring else ()),
         *([keys.SERVICES] if has_canary or disk_guard or backup or mqtt else ()),
-        *([keys.MOSQUITTO] if mqtt and not mqtt.url else ()),
+        *([keys.RABBITMQ] if mqtt and not mqtt.url else ()),
     ]
     images = read_images(values["images"], sources, source, site["images"], roles)
     cluster = values["cluster"]
@@ -290,7 +290,7 @@ def read(sources: Sources) -> Settings:
             load_balancer=images.get("loadBalancer", ""),
             monitoring={role: images[role] for role in keys.MONITORING_ROLES if role in images},
             services=images.get(keys.SERVICES, ""),
-            mosquitto=images.get(keys.MOSQUITTO, ""),
+            rabbitmq=images.get(keys.RABBITMQ, ""),
             python=images.get(keys.PYTHON, ""),
             built_console=site["images"][CONSOLE],
         ),
@@ -337,12 +337,9 @@ def _check_together(settings: Settings, config: Fields) -> None:
     if settings.existing:
         check_containers(settings, settings.existing, config)
     overrides = settings.overrides
-    has_mosquitto = bool(settings.mqtt and not settings.mqtt.url)
     if not settings.existing:
-        # For production's Mosquitto, no override helps: read_mqtt has refused it.
-        mosquitto = has_mosquitto and settings.environment != "prod"
-        exposure.check_listeners(config, settings.hosts, settings.security, overrides, mosquitto=mosquitto)
-    elif settings.ui_product or settings.monitoring or has_mosquitto:
+        exposure.check_listeners(config, settings.hosts, settings.security, overrides)
+    elif settings.ui_product or settings.monitoring or (settings.mqtt and not settings.mqtt.url):
         exposure.check_beside_existing(config, settings.hosts, overrides)
     if settings.backup and (
         problem := exposure.plain_store_problem(settings.backup.store.endpoint, overrides)

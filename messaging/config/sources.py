@@ -24,7 +24,7 @@ SITE_KEYS = rules.nested(
     [
         Key("imageSource", choice(keys.LOCAL, keys.REGISTRY), "", keys.REGISTRY),
         Key("advertisedHost", keys.HOST, "", LOCALHOST),
-        *(Key(f"images.{role}", keys.IMAGE, "") for role in (*keys.ROLES, "monitoring")),
+        *(Key(f"images.{role}", keys.IMAGE, "") for role in (*keys.ROLES, "monitoring", keys.MOSQUITTO)),
     ]
 )
 

@@ -10,7 +10,7 @@ from tests.support.harness import ROOT
 
 ALL_ON = {
     "environment": "prod",
-    "images": IMAGES | PRODUCTION_IMAGES | {"mosquitto": "i/mosquitto:1", "grafana": "i/grafana:1"},
+    "images": IMAGES | PRODUCTION_IMAGES | {"rabbitmq": "i/rabbitmq:1", "grafana": "i/grafana:1"},
     "ui": {"product": "console"},
     "monitoring": {"enabled": True},
     "canary": {"enabled": True},

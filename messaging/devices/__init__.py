@@ -1,0 +1,1 @@
+"""The devices that may connect to the stack's MQTT broker."""
