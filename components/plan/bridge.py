@@ -39,6 +39,7 @@ def service(settings: Settings, cluster: Topology, streams: Iterable[StreamEntry
         | service_settings.registry(settings, settings.host),
         "mqtt": _login_at_url(settings, mqtt) if mqtt.url else _login_at_rabbitmq(settings),
         **({"sessionSeconds": mqtt.session_seconds} if mqtt.url and mqtt.session_seconds != FOREVER else {}),
+        **({} if mqtt.url else {"isStackBroker": True}),
         "stateFolder": _STATE,
         "routes": [route.to_plain() for route in routes],
         **({"unsavedRoutes": unsaved} if unsaved else {}),

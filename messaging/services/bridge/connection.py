@@ -115,12 +115,15 @@ class MqttBroker:
         """Raises a MessagingError if the certificates cannot be used."""
         self.url = settings["url"]
         self._login = (settings.get("user", ""), settings.get("password", ""))
+        self._settings = settings
         self._tls = _tls(settings) if self.url.startswith("mqtts:") else None
 
     @contextmanager
     def connect(self, request: ConnectRequest, stop: threading.Event) -> Iterator[MqttConnection]:
         """Opens a connection; raises an OSError if the broker does not accept it."""
         url = urlsplit(self.url)
+        if "pairFile" in self._settings:  # `pulumi up` renews that file in the running container
+            self._tls = _tls(self._settings)
         port = url.port or (ports.MQTT_TLS if self._tls else ports.MQTT)
         with socket.create_connection((url.hostname, port), _CONNECT_SECONDS) as plain:
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -141,9 +144,13 @@ def _secured(plain: socket.socket, tls: ssl.SSLContext, host: str | None) -> ssl
 
 def _tls(settings: Mapping[str, str]) -> ssl.SSLContext:
     try:
-        context = ssl.create_default_context(cadata=settings.get("authority"))
+        context = ssl.create_default_context(
+            cafile=settings.get("authorityFile"), cadata=settings.get("authority")
+        )
         verify_alike(context)
-        if "pair" in settings:
+        if "pairFile" in settings:
+            context.load_cert_chain(settings["pairFile"], password="")
+        elif "pair" in settings:
             with tempfile.NamedTemporaryFile("w") as file:  # Python reads keys only from files
                 file.write(settings["pair"])
                 file.flush()

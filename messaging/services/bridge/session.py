@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable, Sequence
 from itertools import chain
 
+from messaging.devices.rabbit_rules import PADDING_TOPIC
 from messaging.services.bridge import packets, session_marks
 from messaging.services.bridge.backlog import BacklogWatch
 from messaging.services.bridge.connection import MqttConnection
@@ -106,6 +107,8 @@ class Session:
         if message.packet_id:
             self._unacknowledged.add(message.packet_id)
             self._backlog.note_message(self._busy_at)
+        elif message.topic == PADDING_TOPIC:
+            return
         if not self._earlier_identifiers.isdisjoint(message.subscriptions):
             self._changed_at = self._busy_at  # it was queued before the pattern changed
         route = self._route_of(message.topic)

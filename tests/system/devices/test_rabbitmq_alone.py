@@ -35,7 +35,9 @@ def queued(broker):
         device.publish(end)
         messages = bridge.until(end)
         bridge.subscribe("end")  # The answer follows the last acknowledgement.
-    return [message for message in messages if not message.topic.startswith((rabbit_rules.PADDING_TOPIC, "end/"))]
+    return [
+        message for message in messages if not message.topic.startswith((rabbit_rules.PADDING_TOPIC, "end/"))
+    ]
 
 
 def topics(messages):
@@ -43,7 +45,17 @@ def topics(messages):
 
 
 def test_each_topic_reaches_the_bridge_as_it_was_sent(broker):
-    sent = ["d/s.1/x", "d/s/1/x", "d/*/x", "spBv1.0/g/NDATA/e.1", "a___b", "$d/x", "/a//b/", "ü/.", "l/" * 2000]
+    sent = [
+        "d/s.1/x",
+        "d/s/1/x",
+        "d/*/x",
+        "spBv1.0/g/NDATA/e.1",
+        "a___b",
+        "$d/x",
+        "/a//b/",
+        "ü/.",
+        "l/" * 2000,
+    ]
     with broker.client() as device:
         for topic in sent:
             device.publish(topic)
