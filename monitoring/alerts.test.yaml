@@ -615,7 +615,7 @@ tests:
   - name: a possible loss is an alert for an hour, and a short session for as long as it is granted
     interval: 1m
     input_series:
-      - {series: 'messaging_bridge_last_loss_timestamp_seconds{job="bridge", cause="killed"}', values: "0x9 600x80"}
+      - {series: 'messaging_bridge_last_loss_timestamp_seconds{job="bridge", cause="session_lost"}', values: "0x9 600x80"}
       - {series: 'messaging_bridge_session_asked_seconds{job="bridge"}', values: "86400x90"}
       - {series: 'messaging_bridge_session_granted_seconds{job="bridge"}', values: "86400x74 3600x15"}
     promql_expr_test:
@@ -628,6 +628,30 @@ tests:
       - expr: count by (alertname) (ALERTS{alertname=~"Bridge.+", alertstate="firing"})
         eval_time: 80m
         exp_samples: [{labels: '{alertname="BridgeShortSession"}', value: 1}]
+
+  - name: the MQTT broker is down, blocks devices or drops messages, and a short restart is no alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="mqtt", instance="rabbitmq"}', values: "1 0 1 1 0x8 1x40"}
+      - {series: 'rabbitmq_alarms_memory_used_watermark{job="mqtt", instance="rabbitmq"}', values: "0x19 1x4 0x25"}
+      - {series: 'rabbitmq_alarms_free_disk_space_watermark{job="mqtt", instance="rabbitmq"}', values: "0x19 1x9 0x20"}
+      - {series: 'rabbitmq_global_messages_unroutable_dropped_total{job="mqtt", instance="rabbitmq"}', values: "0x39 3x10"}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertname=~"Mqtt.+", alertstate="firing"})
+        eval_time: 3m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertname=~"Mqtt.+|MonitoringBlind", alertstate="firing"})
+        eval_time: 11m
+        exp_samples: [{labels: '{alertname="MqttBrokerDown"}', value: 1}]
+      - expr: count by (resource) (ALERTS{alertname=~"Mqtt.+", alertstate="firing"})
+        eval_time: 23m
+        exp_samples: [{labels: '{resource="memory"}', value: 1}, {labels: '{resource="disk"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Mqtt.+", alertstate="firing"})
+        eval_time: 41m
+        exp_samples: [{labels: '{alertname="MqttBrokerDropsMessages"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertname=~"Mqtt.+", alertstate="firing"})
+        eval_time: 48m
+        exp_samples: []
 
   - name: a broker that is down in several backends and load balancers is one alert
     interval: 1m

@@ -357,6 +357,37 @@ groups:
           action: Raise the broker's limit for the session expiry, or accept it with messaging:mqtt.sessionExpiry
           runbook: docs/runbooks.md#the-session-expires-too-early
 
+  - name: mqtt
+    rules:
+      - alert: MqttBrokerDown
+        expr: up{job="mqtt"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The MQTT broker {{ $labels.instance }} does not answer: devices may be unable to connect"
+          action: "`messaging health` says why; `messaging repair` starts a container that was stopped"
+          runbook: docs/runbooks.md#the-mqtt-broker-is-down
+      - alert: MqttBrokerBlocksDevices
+        expr: >-
+          label_replace(rabbitmq_alarms_memory_used_watermark == 1, "resource", "memory", "", "")
+          or label_replace(rabbitmq_alarms_free_disk_space_watermark == 1, "resource", "disk", "", "")
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The MQTT broker has a {{ $labels.resource }} alarm, and takes no messages from devices"
+          action: "Free disk space or raise messaging:mqtt.memory; `messaging health` says how many messages wait for the bridge"
+          runbook: docs/runbooks.md#the-mqtt-broker-blocks-devices
+      - alert: MqttBrokerDropsMessages
+        # The bridge's queue takes every topic, so a message is unroutable only if that queue is gone.
+        expr: >-
+          sum by (instance) (increase(rabbitmq_global_messages_unroutable_dropped_total[5m])) > 0
+          or sum by (instance) (increase(rabbitmq_global_messages_unroutable_returned_total[5m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The MQTT broker drops messages of devices: the bridge's queue is missing"
+          action: "Restart the container {{ $labels.instance }}: it creates the queue when it starts"
+          runbook: docs/runbooks.md#messages-of-devices-may-be-lost
+
   - name: around
     rules:
       - alert: SchemaRegistryDown
@@ -467,7 +498,7 @@ groups:
           action: No update renews it. Replace it as the runbook says
           runbook: docs/runbooks.md#a-certificate-authority-expires
       - alert: MonitoringBlind
-        expr: up{job!="kafka"} == 0 or console_cluster_up == 0
+        expr: up{job!~"kafka|mqtt"} == 0 or console_cluster_up == 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -19,3 +19,9 @@ scrape_configs:
     params: {scope: [frontend, backend, server]}
   - job_name: host
   - job_name: alertmanager
+  - job_name: mqtt
+    # Only totals that alerts and dashboards need.
+    metric_relabel_configs:
+      - source_labels: [__name__]
+        regex: rabbitmq_(alarms_(memory_used|free_disk_space)_watermark|connections|queue_messages|process_resident_memory_bytes|resident_memory_limit_bytes|global_messages_(received|unroutable_dropped|unroutable_returned)_total)
+        action: keep

@@ -53,10 +53,11 @@ TLS = {
 }
 _HEARTBEAT = {"group_wait": "0s", "group_interval": "1m", "repeat_interval": "5m"}
 _OF_OWN_BROKERS = re.compile(
-    r'kafka_(controller|log|network|server)_|jmx_|jvm_|process_|job="kafka"|node_|haproxy_|'
+    r'kafka_(controller|log|network|server)_|jmx_|jvm_|\bprocess_|job="kafka"|node_|haproxy_|'
     r"messaging_(certificate|disk_guard)"
 )
 """Matches metrics that exist only if the stack runs its own brokers."""
+_OF_OWN_MQTT_BROKER = re.compile("rabbitmq_")
 _FOR_SLACK = 'reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;"'
 """Slack takes text in angle brackets for a link or a mention."""
 _SLACK_TEXT = (
@@ -74,19 +75,24 @@ _PAGERDUTY_LINK = {"href": "{{ or .CommonAnnotations.runbook_url .ExternalURL }}
 def dashboards(settings: Settings) -> dict[str, str]:
     """Returns the dashboards, by path in the container.
 
-    Dashboards of services that do not run are left out; for an existing cluster, also panels without data.
+    Dashboards of services that do not run are left out, and so are panels of brokers that others run.
     """
-    runs = {"backup": settings.backup, "canary": settings.has_canary}
+    runs = {"backup": settings.backup, "canary": settings.has_canary, "devices": settings.mqtt}
     files = [file for file in sorted((DATA / "dashboards").glob("*.json")) if runs.get(file.stem, True)]
     texts = {f"{DASHBOARDS}/{file.name}": file.read_text(encoding="utf-8") for file in files}
-    if settings.existing is None:
+    absent = [_OF_OWN_BROKERS] if settings.existing else []
+    if settings.mqtt and settings.mqtt.url:
+        absent.append(_OF_OWN_MQTT_BROKER)
+    if not absent:
         return texts
     boards = {path: json.loads(text) for path, text in texts.items()}
     for board in boards.values():
         board["panels"] = [
             panel
             for panel in board["panels"]
-            if not any(_OF_OWN_BROKERS.search(target["expr"]) for target in panel.get("targets", ()))
+            if not any(
+                metrics.search(target["expr"]) for target in panel.get("targets", ()) for metrics in absent
+            )
         ]
     return {path: json.dumps(board) for path, board in boards.items() if board["panels"]}
 
@@ -99,7 +105,7 @@ def alerts(
 
     For an existing cluster, the rules that need broker metrics are left out.
     """
-    applies = {"bridge": has_bridge, "durability": is_durable}
+    applies = {"bridge": has_bridge, "mqtt": has_bridge, "durability": is_durable}
     groups = [group for group in _read("alerts.yaml")["groups"] if applies.get(group["name"], True)]
     for group in groups:
         if not are_own:

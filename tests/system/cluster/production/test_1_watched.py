@@ -47,7 +47,7 @@ def test_prometheus_scrapes_every_target_and_health_reports_the_monitoring(
 
 def test_every_panel_has_data(shared_production: Workspace) -> None:
     # This platform has no backup.
-    names = {file.stem for file in dashboards.FOLDER.glob("*.json")} - {"backup"}
+    names = {file.stem for file in dashboards.FOLDER.glob("*.json")} - {"backup", "devices"}
 
     dashboards.wait_for_data(f"http://localhost:{shared_production.port(9090)}", names)
 
