@@ -8,6 +8,7 @@ import json
 from collections.abc import Iterable
 from pathlib import Path
 
+from messaging.components.plan import service_logins
 from messaging.components.plan.blueprint import Blueprint
 from messaging.components.plan.service import ServicePlan
 from messaging.components.plan.topology import Topology
@@ -20,7 +21,6 @@ from messaging.security.credentials import FOLDER
 from messaging.streams.devices.route import LARGEST_PACKET
 from messaging.streams.model import StreamEntry
 
-METRICS_PORT = 15692
 DATA = "/var/lib/rabbitmq"
 _FILES = "/etc/messaging"
 _SCRIPTS = ("rabbitmq.sh", "rabbitmq_amend.escript", "rabbitmq_amendments.erl")
@@ -58,7 +58,7 @@ def service(settings: Settings, cluster: Topology, _streams: Iterable[StreamEntr
         host=settings.host,
         memory_mib=settings.mqtt.memory_mib,
         health=health(listeners),
-        environment=ENVIRONMENT,
+        environment=ENVIRONMENT | service_logins.variables(settings),
         command=COMMAND,
         files=files(settings.mqtt.memory_mib, listeners),
         ports={port: port + settings.port_offset for port in listeners},
@@ -68,7 +68,7 @@ def service(settings: Settings, cluster: Topology, _streams: Iterable[StreamEntr
         data_folder=DATA,
         user=MQTT if settings.security.is_on else "",
     )
-    return ServicePlan(containers=(container,))
+    return ServicePlan(containers=(container,), metrics={MQTT: (f"{name}:{ports.MQTT_METRICS}",)})
 
 
 def container_name(settings: Settings) -> str:
@@ -112,7 +112,7 @@ def _config(memory_mib: int) -> str:
     return f"""\
 listeners.tcp = none
 distribution.listener.interface = 127.0.0.1
-prometheus.tcp.port = {METRICS_PORT}
+prometheus.tcp.port = {ports.MQTT_METRICS}
 management_agent.disable_metrics_collector = true
 
 # With definitions, RabbitMQ creates no user `guest`.

@@ -49,3 +49,20 @@ padded(0, _Queue, Result) ->
 padded(Count, Queue, {ok, State, Actions}) ->
     {ok, Next, More} = original_enqueue(Queue, undefined, rabbit_mqtt_util:padding(), State),
     padded(Count - 1, Queue, {ok, Next, Actions ++ More}).
+
+-in(rabbit_prometheus_handler).
+
+%% On a platform with users, the metrics need the services' login. RabbitMQ's own check would need that
+%% password in its definitions, and would let it log in elsewhere.
+is_authorized(Request, Context) ->
+    case os:getenv("MESSAGING_LOGIN_FILE") of
+        false ->
+            {true, Request, Context};
+        File ->
+            {ok, Login} = file:read_file(File),
+            Wanted = crypto:hash(sha256, <<"Basic ", (base64:encode(Login))/binary>>),
+            case crypto:hash(sha256, cowboy_req:header(<<"authorization">>, Request, <<>>)) of
+                Wanted -> {true, Request, Context};
+                _ -> {{false, <<"Basic realm=\"messaging\"">>}, Request, Context}
+            end
+    end.

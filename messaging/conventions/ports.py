@@ -28,6 +28,8 @@ UI = 8080
 PROMETHEUS = 9090
 GRAFANA = 3000
 STATISTICS = 8404
+MQTT_METRICS = 15692
+"""RabbitMQ's metrics, only in the Docker network."""
 MQTT, MQTT_TLS = 1883, 8883
 """Only the first is published. The second is the default of another broker with TLS."""
 REFUSED_BY_BROWSERS = frozenset(

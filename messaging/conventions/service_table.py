@@ -67,7 +67,7 @@ SERVICES = (
         health="messaging.operations.health.backup",
         follows_streams=True,
     ),
-    ServiceEntry(role=naming.MQTT, stores_messages=True),
+    ServiceEntry(role=naming.MQTT, health="messaging.operations.health.mqtt_broker", stores_messages=True),
     ServiceEntry(
         role=naming.BRIDGE,
         addresses={"mqttUrl": "MQTT"},

@@ -5,8 +5,5 @@ REPORTS = "$messaging/losses"
 SESSION_LOST = "session_lost"
 CAUSES = {
     SESSION_LOST: "the MQTT broker no longer had the bridge's session, so its queue was gone",
-    "killed": "Mosquitto had been killed, and lost what it had queued since its last save",
-    "queue_full": "the bridge's queue in Mosquitto was full, so newer messages were dropped",
-    "not_saved": "Mosquitto could not save its queues, so a restart loses them",
 }
 """What happened, by the name in the bridge's status and metrics."""
