@@ -45,7 +45,7 @@ class LoneRabbitMq:
 
 
 @contextmanager
-def running(listeners=(ports.MQTT,), *, memory_mib=1024, more_files=None):
+def running(listeners=(ports.MQTT,), *, memory_mib=1024, more_files=None, more_variables=None):
     """Starts it on free ports of the loopback address, and removes it afterwards."""
     with connected() as engine:
         pull_if_missing(engine, image())
@@ -54,7 +54,7 @@ def running(listeners=(ports.MQTT,), *, memory_mib=1024, more_files=None):
         container = engine.containers.create(
             image(),
             list(rabbitmq.COMMAND),
-            environment=rabbitmq.ENVIRONMENT,
+            environment=rabbitmq.ENVIRONMENT | (more_variables or {}),
             mem_limit=f"{memory_mib}m",
             memswap_limit=f"{memory_mib}m",
             ports={f"{inside}/tcp": ("127.0.0.1", outside) for inside, outside in published.items()},

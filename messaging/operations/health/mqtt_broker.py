@@ -68,9 +68,9 @@ def status_of(totals: str, queues: str) -> dict[str, Any]:
 def summary(status: Mapping[str, Any] | NoAnswer) -> str:
     """Returns the broker's line of the health summary."""
     if isinstance(status, NoAnswer):
-        return "MQTT broker: unknown"
+        return "mqtt: unknown"
     queued = "" if status["queued"] is None else f", {status['queued']:,} in the bridge's queue"
-    return f"MQTT broker: {counted(status['connections'], 'connection')}{queued}"
+    return f"mqtt: {counted(status['connections'], 'connection')}{queued}"
 
 
 def plain(status: Mapping[str, Any] | NoAnswer) -> dict[str, Any]:

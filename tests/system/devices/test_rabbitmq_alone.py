@@ -7,10 +7,12 @@ import uuid
 import pytest
 from paho.mqtt import client as paho
 
-from messaging.components.plan import rabbitmq
+from messaging.components.plan import rabbitmq, service_logins
 from messaging.components.plan.blueprint import GRACE_SECONDS
 from messaging.conventions import ports
 from messaging.devices import rabbit_rules
+from messaging.docker.commands import get_page
+from messaging.security import service_login
 from messaging.streams.devices.route import LARGEST_PACKET
 from tests.support import harness, lone_rabbitmq
 
@@ -179,7 +181,22 @@ def test_only_mqtt_and_metrics_listen_beyond_the_container(broker):
     rows = [line.split() for line in table.splitlines()]
     listening = [row[1].split(":") for row in rows if row[3] == "0A"]
     everywhere = {int(port, 16) for address, port in listening if not int(address, 16)}
-    assert everywhere == {ports.MQTT, rabbitmq.METRICS_PORT}
+    assert everywhere == {ports.MQTT, ports.MQTT_METRICS}
+
+
+def test_on_a_platform_with_users_only_the_services_login_reads_the_metrics():
+    files = {f"/etc/{name}": text for name, text in service_logins.files("right").items()}
+    files["/etc/wrong"] = service_logins.files("wrong")["services-header"]
+    variables = {service_login.VARIABLE: "/etc/services-login"}
+
+    with lone_rabbitmq.running(more_files=files, more_variables=variables) as closed:
+        url = f"http://127.0.0.1:{ports.MQTT_METRICS}/metrics"
+        pages = [
+            get_page(harness.client().api, closed.container.id, url, login_file=file)
+            for file in ("/etc/services-header", "/etc/wrong", "")
+        ]
+
+    assert ["rabbitmq_connections" in page for page in pages] == [True, False, False]
 
 
 def test_an_image_that_cannot_be_amended_does_not_start_and_says_why(broker):
