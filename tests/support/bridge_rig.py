@@ -1,12 +1,10 @@
-"""The bridge as a process, between a Mosquitto with the stack's files and streams of its own."""
+"""The bridge as a process, between an MQTT broker and streams of its own."""
 
-import io
 import json
 import os
 import socket
 import subprocess
 import sys
-import tarfile
 import uuid
 from contextlib import ExitStack
 
@@ -14,8 +12,7 @@ import requests
 from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.components.plan import mosquitto
-from tests.support import deleted_topics, devices, harness, site_images
+from tests.support import deleted_topics, devices, harness, mosquitto
 from tests.support.relay import Relay
 
 SCHEMA = {
@@ -41,7 +38,6 @@ class Rig(ExitStack):
         self.port = _free_port()
         self.folder = folder
         self.process = None
-        self.broker = None
         self.registry = self.enter_context(Relay(platform.port(8081), "127.0.0.1"))
         self._subjects = f"http://localhost:{platform.port(8081)}/subjects"
         self._pages = _free_port()
@@ -76,34 +72,12 @@ class Rig(ExitStack):
             self.create_topic(f"{name}.dlq")
             self.register(name)
 
-    def start_broker(self, memory_mib=1024, **options):
-        self.broker = harness.client().containers.create(
-            site_images.mosquitto_image(),
-            list(mosquitto.command(self.name)),
-            name=self.name,
-            ports={"1883/tcp": ("127.0.0.1", self.port)},
-            mem_limit=f"{memory_mib}m",
-            memswap_limit=f"{memory_mib}m",
-            **options,
-        )
-        self.callback(self.broker.remove, force=True, v=True)
-        archive = io.BytesIO()
-        with tarfile.open(fileobj=archive, mode="w") as files:
-            for path, text in mosquitto.files(memory_mib).items():
-                content = text.encode()
-                member = tarfile.TarInfo(path.lstrip("/"))
-                member.size = len(content)
-                files.addfile(member, io.BytesIO(content))
-        self.broker.put_archive("/", archive.getvalue())
-        self.restart_broker()
-
-    def restart_broker(self):
-        self.broker.restart(timeout=60)
-        harness.wait_for(lambda: self.subscribe("-t", "health") == 0, "Mosquitto")
+    def start_broker(self):
+        self.enter_context(mosquitto.running(self.folder, self.port))
 
     def subscribe(self, *options):
         """Subscribes and leaves at once."""
-        return self.broker.exec_run(["mosquitto_sub", "-E", *options]).exit_code
+        mosquitto.subscribe(self.port, "-E", *options)
 
     def start(self, *, port=None, **patterns):
         """Starts the bridge, and waits until it has subscribed."""
@@ -116,7 +90,6 @@ class Rig(ExitStack):
             "mqtt": {"url": f"mqtt://127.0.0.1:{port or self.port}", "clientId": self.name},
             "routes": routes,
             "stateFolder": str(self.folder),
-            "lossReports": True,
             "host": "127.0.0.1",
             "port": self._pages,
         }

@@ -181,7 +181,7 @@ class Workspace:
     def shell(self, line: str, **options: Any) -> Run:
         """Runs a command line as documents print it, on the names and ports of this copy."""
         if line.startswith("docker"):
-            names = r"(?<![\w-])(?=(?:kafka|kafka-ui|mosquitto|schema-registry|iot-platform)-dev\b)"
+            names = r"(?<![\w-])(?=(?:kafka|kafka-ui|rabbitmq|schema-registry|iot-platform)-dev\b)"
             line = re.sub(names, f"{self.instance}-", line)
         else:
             line = re.sub(r"(?<=localhost:)\d+", lambda port: str(self.port(int(port[0]))), line)

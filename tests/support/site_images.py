@@ -46,11 +46,6 @@ def python_image() -> str:
     return images_in_use()["console" if are_built() else "python"]
 
 
-def mosquitto_image() -> str:
-    """The image of a stack's Mosquitto."""
-    return images_in_use()["console" if are_built() else "mosquitto"]
-
-
 def kafka_ui_image() -> str:
     """The image of Kafka UI: the one that this run has chosen, or the public one."""
     return chosen().get("kafkaUi") or yaml.safe_load((ROOT / PINS_FILE).read_text())["kafkaUi"]

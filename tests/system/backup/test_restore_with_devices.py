@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from messaging.conventions.naming import data_volume
-from tests.support import devices, foreign_cluster, harness
+from tests.support import devices, foreign_cluster, harness, mosquitto
 from tests.support.backups import KILLED_AFTER_A_BATCH
 from tests.support.relay import Relay
 from tests.support.restore_site import BRIDGE, CHECK_OF_NEW_BACKUP, QUEUE, STREAM, Site, printed
@@ -178,14 +178,7 @@ def guest(deployed, tmp_path):
         # After those two have taken their ports, so that the workspace chooses others.
         workspace = harness.new_workspace(tmp_path)
         port = workspace.port(1883)
-        settings = "listener 1883\nallow_anonymous true\nmax_queued_messages 0"
-        broker = harness.client().containers.run(
-            deployed.workspace.container("mosquitto-dev").image.id,
-            ["sh", "-c", f"echo '{settings}' >/tmp/conf; mosquitto -c /tmp/conf"],
-            ports={"1883/tcp": [(kafka.host, port), ("127.0.0.1", port)]},
-            detach=True,
-        )
-        running.callback(broker.remove, force=True, v=True)
+        running.enter_context(mosquitto.running(tmp_path, port, f"listener {port} {kafka.host}"))
         running.callback(workspace.remove)
         site = Site(workspace, port, kafka.ports["open"])
         (workspace.root / "ca.pem").write_text(kafka.authority.certificate)

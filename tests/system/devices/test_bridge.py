@@ -1,4 +1,4 @@
-"""The bridge from MQTT to streams, with a real Mosquitto."""
+"""The bridge from MQTT to streams, with the stack's RabbitMQ."""
 
 import json
 import re
@@ -11,12 +11,12 @@ import requests
 import yaml
 
 from messaging.security import certificates
-from tests.support import devices, foreign_cluster, harness, manual
+from tests.support import devices, foreign_cluster, harness, manual, mosquitto
 from tests.support.devices import Reader, metrics, publish, reading, readings
 from tests.support.relay import Relay
 
 BRIDGE = "mqtt-bridge-dev"
-MOSQUITTO = "mosquitto-dev"
+RABBITMQ = "rabbitmq-dev"
 QUEUE = "sensor-data.dlq.validation_error"
 
 
@@ -44,7 +44,7 @@ def records(workspace, topic):
 def test_a_device_cannot_write_as_another_and_commands_know_the_bridge(bridged, reader):
     claim = json.dumps(json.loads(reading(1)) | {"sensor_id": "other"})
 
-    bridged.execute(MOSQUITTO, "mosquitto_pub", "-q", "1", "-t", "devices/s-1/readings", "-m", claim)
+    publish(bridged.port(1883), [("devices/s-1/readings", claim)])
 
     harness.wait_for(lambda: reader.has(1), "the message")
     assert reader.numbers == {"s-1": [1]}
@@ -65,9 +65,9 @@ def test_the_manuals_commands_reach_a_device_after_an_outage_of_its_broker(bridg
         bridged.shell(
             f"""messaging topic produce device-commands -k {shlex.quote(key)} -v '{{"relay": "off"}}'"""
         )
-    device = ["mosquitto_sub", "-c", "-i", "s-1", "-q", "1", "-t", "devices/s-1/commands"]
-    bridged.execute(MOSQUITTO, *device, "-E")
-    bridged.container(MOSQUITTO).stop()
+    device = ["-c", "-i", "s-1", "-q", "1", "-t", "devices/s-1/commands"]
+    mosquitto.subscribe(bridged.port(1883), *device, "-E")
+    bridged.container(RABBITMQ).stop()
     addresses = {
         "KAFKA_BOOTSTRAP_SERVERS": f"localhost:{bridged.port(9092)}",
         "SCHEMA_REGISTRY_URL": f"http://localhost:{bridged.port(8081)}",
@@ -81,9 +81,9 @@ def test_the_manuals_commands_reach_a_device_after_an_outage_of_its_broker(bridg
         try:
             assert any("MQTT broker is away" in line for line in sender.stderr)
         finally:
-            bridged.container(MOSQUITTO).start()
+            bridged.container(RABBITMQ).start()
         devices.wait_until_connected(bridged)
-        received = bridged.execute(MOSQUITTO, *device, "-C", "2", "-W", "120")
+        received = mosquitto.subscribe(bridged.port(1883), *device, "-C", "2", "-W", "120")
         sender.send_signal(signal.SIGINT)
         assert sender.wait(60) == 0
     finally:
@@ -121,7 +121,7 @@ def test_restarts_repeat_nothing_not_even_a_retained_message(bridged, reader):
 
     bridged.container(BRIDGE).stop()
     publish(bridged.port(1883), readings(range(2, 3000), 1))
-    bridged.container(MOSQUITTO).restart()
+    bridged.container(RABBITMQ).restart()
     bridged.container(BRIDGE).start()
     devices.wait_until_connected(bridged)
     publish(bridged.port(1883), readings([3000], 1))
@@ -163,7 +163,7 @@ def test_nothing_is_lost_while_the_bridge_is_killed_twice_and_kafka_restarts(
     harness.wait_for(lambda: metrics(bridged)["behind_seconds"] < 5, "a bridge that has caught up")
 
 
-def test_mosquitto_keeps_a_queue_of_large_payloads_while_the_bridge_hangs(bridged, reader):
+def test_the_mqtt_broker_keeps_a_queue_of_large_payloads_while_the_bridge_hangs(bridged, reader):
     large = {"location": "x" * 900_000}
     messages = [(topic, json.dumps(json.loads(text) | large)) for topic, text in readings(range(400))]
 
@@ -174,34 +174,19 @@ def test_mosquitto_keeps_a_queue_of_large_payloads_while_the_bridge_hangs(bridge
         bridged.container(BRIDGE).unpause()
 
     harness.wait_for(lambda: reader.written() >= 400, "all messages")
-    assert [bridged.container(name).attrs["RestartCount"] for name in (BRIDGE, MOSQUITTO)] == [0, 0]
+    assert [bridged.container(name).attrs["RestartCount"] for name in (BRIDGE, RABBITMQ)] == [0, 0]
 
 
 def test_health_reports_a_stopped_mqtt_broker(bridged):
     # Docker calls a container that was paused unhealthy until its next check.
     harness.wait_for(lambda: bridged.container(BRIDGE).health == "healthy", "a healthy bridge")
-    bridged.container(MOSQUITTO).stop()
+    bridged.container(RABBITMQ).stop()
     try:
         harness.wait_for(lambda: not metrics(bridged)["connected"], "a bridge without a broker")
         assert "bridge-disconnected" in json.dumps(health(bridged))
     finally:
-        bridged.container(MOSQUITTO).start()
+        bridged.container(RABBITMQ).start()
     devices.wait_until_connected(bridged)
-
-
-def test_health_reports_a_killed_mosquitto_also_after_a_restart_of_the_bridge(bridged):
-    assert health(bridged)["bridge"]["losses"] == []
-
-    bridged.container(MOSQUITTO).kill()
-    bridged.container(MOSQUITTO).start()
-
-    noticed = 'last_loss_timestamp_seconds{cause="killed"}'
-    harness.wait_for(lambda: metrics(bridged)[noticed], "the report")
-    first = metrics(bridged)[noticed]
-    bridged.container(BRIDGE).restart()
-    devices.wait_until_connected(bridged)
-    assert "bridge-possible-loss" in json.dumps(health(bridged))
-    assert metrics(bridged)[noticed] == first
 
 
 def test_a_moved_pattern_is_deployed_without_dropping_the_queue(bridged, reader):
@@ -268,13 +253,11 @@ def test_a_secured_program_fills_a_protobuf_stream(tmp_path):
         assert workspace.operations() == []
 
 
-TLS_BROKER = """listener 1883 127.0.0.1
-listener 8883
-cafile /tmp/ca
-certfile /tmp/pair
-keyfile /tmp/pair
+TLS_LISTENER = """listener {port} {host}
+cafile {folder}/ca.pem
+certfile {folder}/pair.pem
+keyfile {folder}/pair.pem
 require_certificate true
-allow_anonymous true
 """
 
 
@@ -285,22 +268,10 @@ def test_the_bridge_works_with_an_existing_kafka_and_an_mqtt_broker_with_mtls(br
         registry = stack.enter_context(Relay(bridged.port(8081)))
         server = certificates.issue(kafka.authority, "mqtt", [kafka.host], days=2)
         port = workspace.port(1883)
-        broker = harness.client().containers.run(
-            bridged.container(MOSQUITTO).image.id,
-            [
-                "sh",
-                "-c",
-                'cd /tmp; echo "$CA" >ca; echo "$PAIR" >pair; echo "$CONF" >conf; mosquitto -c conf',
-            ],
-            environment={
-                "CA": kafka.authority.certificate,
-                "PAIR": server.key + server.certificate,
-                "CONF": TLS_BROKER,
-            },
-            ports={"8883/tcp": (kafka.host, port)},
-            detach=True,
-        )
-        stack.callback(broker.remove, force=True, v=True)
+        (tmp_path / "ca.pem").write_text(kafka.authority.certificate)
+        (tmp_path / "pair.pem").write_text(server.key + server.certificate)
+        listener = TLS_LISTENER.format(port=port, host=kafka.host, folder=tmp_path)
+        stack.enter_context(mosquitto.running(tmp_path, port, listener))
         stack.callback(workspace.remove)
         (workspace.root / "ca.pem").write_text(kafka.authority.certificate)
         (workspace.root / "bridge.pem").write_text(kafka.client.certificate)
@@ -321,7 +292,7 @@ def test_the_bridge_works_with_an_existing_kafka_and_an_mqtt_broker_with_mtls(br
         workspace.up()
         devices.wait_until_connected(workspace)
 
-        broker.exec_run(["mosquitto_pub", "-h", "127.0.0.1", "-q", "1", "-t", "m/7", "-m", '{"kwh": 1.5}'])
+        publish(port, [("m/7", '{"kwh": 1.5}')])
 
         written = 'messages_total{outcome="written",stream="meters"}'
         harness.wait_for(lambda: metrics(workspace)[written] == 1, "the message")

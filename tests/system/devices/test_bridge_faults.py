@@ -1,9 +1,8 @@
-"""The bridge with odd devices, faults of Kafka, changed patterns and a Mosquitto that loses messages."""
+"""The bridge with odd devices, faults of Kafka, changed patterns and lost sessions, on a Mosquitto."""
 
 import json
 import random
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
@@ -24,16 +23,11 @@ ODD_PAYLOADS = [b"", b"\0", b"null", b"NaN", b'{"n": 1e999999999}', b'{"n": "\\u
 
 
 @pytest.fixture
-def bare(platform, tmp_path):
+def rig(platform, tmp_path):
     with Rig(platform, tmp_path) as rig:
         rig.create_streams("a", "b")
+        rig.start_broker()
         yield rig
-
-
-@pytest.fixture
-def rig(bare):
-    bare.start_broker()
-    return bare
 
 
 def odd_text(generator):
@@ -250,71 +244,3 @@ def test_a_lost_session_is_reported_although_the_state_file_is_damaged(rig):
     rig.start(a="a/{id}")
 
     assert rig.losses() == ["session_lost"]
-
-
-def test_a_kill_of_mosquitto_is_reported_and_a_restart_is_not(rig):
-    rig.start(a="a/{id}")
-    rig.stop()
-    rig.restart_broker()
-    reports = rig.broker.exec_run(["mosquitto_sub", "-t", "$messaging/#", "-v", "-W", "3"]).output
-    assert b"killed" not in reports
-
-    rig.broker.kill()
-    killed_at = time.time()
-    rig.restart_broker()
-    rig.start(a="a/{id}")
-
-    wait_for(lambda: rig.losses() == ["killed"], "the report")
-    assert rig.status()["losses"][0]["at"] > killed_at * 1000
-
-
-def test_a_failed_save_of_mosquitto_is_reported(rig):
-    rig.start(a="a/{id}")
-
-    wait_for(lambda: rig.broker.exec_run("mkdir /mosquitto/data/mosquitto.db.new").exit_code == 0, "a folder")
-
-    wait_for(lambda: rig.losses() == ["not_saved"], "the report")
-
-
-def test_mosquitto_keeps_its_queue_on_a_full_disk(bare):
-    bare.start_broker(tmpfs={"/mosquitto/data": "size=1m,uid=1000"})
-    bare.start(a="a/{id}")
-    bare.stop()
-
-    devices.publish(bare.port, [("a/x", json.dumps({"n": n}) + " " * 100_000) for n in range(30)])
-    wait_for(lambda: b"No space left on device" in bare.broker.logs(), "a failed save")
-
-    bare.start(a="a/{id}")
-    assert bare.numbers("a", until=29) == list(range(30))
-    wait_for(lambda: bare.losses() == ["not_saved"], "the report")
-
-
-@pytest.mark.parametrize(("count", "size"), [(3000, 100_000), (400_000, 400)])
-def test_a_forgotten_subscriber_loses_its_session_before_mosquitto_is_full(bare, count, size):
-    bare.start_broker(memory_mib=128)
-    bare.start(a="a/{id}")
-    bare.stop()
-    bare.publish("a/x", [1])
-    name = "my laptop's $(id)"
-    bare.subscribe("-c", "-i", name, "-q", "1", "-t", "other/#")
-
-    bare.broker.exec_run(["mosquitto_pub", "-t", "other/x", "-m", "x" * size, "--repeat", str(count)])
-
-    wait_for(lambda: b"Ending the session" in bare.broker.logs(), "the end of that session")
-    bare.start(a="a/{id}")
-    assert bare.numbers("a", until=1) == [1]
-    assert bare.losses() == []
-    queued = bare.broker.exec_run(["mosquitto_sub", "-c", "-i", name, "-t", "none", "-F", "%t", "-W", "1"])
-    assert b"other/x" not in queued.output
-
-
-def test_a_full_queue_of_the_bridge_is_kept_and_reported(bare):
-    bare.start_broker(memory_mib=128)
-    bare.start(a="a/{id}")
-    bare.stop()
-
-    devices.publish(bare.port, [("a/x", json.dumps({"n": n}) + " " * 900_000) for n in range(200)])
-
-    bare.start(a="a/{id}")
-    wait_for(lambda: bare.losses() == ["queue_full"], "the report")
-    assert bare.numbers("a", until=59)[:60] == list(range(60))

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import requests
 
-from tests.support import harness
+from tests.support import devices, harness
 from tests.support.harness import Workspace
 
 STREAMS = {"avro": "visit.avsc", "protobuf": "visit.proto", "json": "visit.json"}
@@ -130,11 +130,9 @@ def test_a_message_with_a_map_and_a_shared_type_is_read_back_in_each_language(wo
 
 
 def test_a_message_published_by_mqtt_reaches_its_stream_in_each_language(workspace: Workspace) -> None:
-    for stream in STREAMS:
-        # Retained, so that it does not matter whether the bridge has subscribed yet.
-        workspace.execute(
-            "mosquitto-dev", "mosquitto_pub", "-r", "-q", "1", "-t", stream, "-m", json.dumps(VISITS[1])
-        )
+    devices.wait_until_connected(workspace)
+
+    devices.publish(workspace.port(1883), [(stream, json.dumps(VISITS[1])) for stream in STREAMS])
 
     harness.wait_for(lambda: assert_readable(workspace, 2), "the bridge's messages")
 
