@@ -79,7 +79,7 @@ def plain(status: Mapping[str, Any] | NoAnswer) -> dict[str, Any]:
 
 
 def judge(
-    status: Mapping[str, Any] | NoAnswer, name: str, answers: Answers, at_fault: Collection[str]
+    status: Mapping[str, Any] | NoAnswer, name: str, _answers: Answers, at_fault: Collection[str]
 ) -> Iterator[Finding]:
     """Yields the faults of the broker, unless its container is known to be `at_fault`."""
     if name in at_fault:
