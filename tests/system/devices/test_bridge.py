@@ -9,7 +9,12 @@ from contextlib import ExitStack, closing
 import pytest
 import requests
 import yaml
+from paho.mqtt.enums import MQTTProtocolVersion
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
+from paho.mqtt.publish import multiple
 
+from messaging.devices import rabbit_rules
 from messaging.security import certificates
 from tests.support import devices, foreign_cluster, harness, manual, mosquitto
 from tests.support.devices import Reader, metrics, publish, reading, readings
@@ -224,6 +229,51 @@ def test_the_bridge_accepts_a_new_field_as_soon_as_it_is_deployed(bridged):
 
     harness.wait_for(lambda: records(bridged, "sensor-data"), "the message")
     assert records(bridged, "sensor-data")[0]["value"]["battery"] == 7
+
+
+def kinds(workspace):
+    return {finding["kind"] for finding in health(workspace)["findings"]}
+
+
+def test_a_dead_letter_is_found_by_its_devices_key_and_keeps_the_trace_like_a_message(bridged):
+    parent = f"00-{'a' * 32}-{'b' * 16}-01"
+    properties = Properties(PacketTypes.PUBLISH)
+    properties.UserProperty = ("traceparent", parent)
+    payloads = {"t5": "broken", "t55": "broken", "t6": reading(1)}
+    messages = [
+        {"topic": f"devices/{name}/readings", "payload": payload, "qos": 1, "properties": properties}
+        for name, payload in payloads.items()
+    ]
+
+    multiple(messages, "127.0.0.1", bridged.port(1883), protocol=MQTTProtocolVersion.MQTTv5)
+
+    def traced(topic):
+        header = {"name": "traceparent", "value": parent}
+        return [record["key"] for record in records(bridged, topic) if header in record.get("headers", ())]
+
+    harness.wait_for(lambda: len(traced(QUEUE)) == 2, "the dead letters")
+    assert traced("sensor-data") == [{"sensor_id": "t6"}]
+    of_t5 = ("sensor-data", "--exact-key", "t5", "-o", "json")
+    assert bridged.command("messaging", "dlq", "show", *of_t5).json()["key"] == {"sensor_id": "t5"}
+    rows = bridged.command("messaging", "dlq", "dismiss", *of_t5, "--execute").json()
+    assert [row["messages"] for row in rows if row["what"] == "is dismissed"] == [1]
+
+
+def test_health_reports_an_alarm_and_a_missing_queue_of_the_mqtt_broker(bridged):
+    assert health(bridged)["mqtt"]["queued"] is not None
+    try:
+        bridged.execute(RABBITMQ, "rabbitmqctl", "set_disk_free_limit", "1000000GB")
+        harness.wait_for(lambda: "mqtt-blocked" in kinds(bridged), "the alarm")
+        bridged.execute(RABBITMQ, "rabbitmqctl", "set_disk_free_limit", "1MB")
+        bridged.execute(RABBITMQ, "rabbitmqctl", "delete_queue", rabbit_rules.QUEUE)
+        harness.wait_for(lambda: "mqtt-queue-missing" in kinds(bridged), "the missing queue", 120)
+    finally:
+        bridged.container(RABBITMQ).restart()
+
+    # The broker has created the queue again, so it reports a session.
+    harness.wait_for(lambda: "bridge-possible-loss" in kinds(bridged), "the loss", 120)
+    devices.wait_until_connected(bridged)
+    assert not kinds(bridged) & {"mqtt-blocked", "mqtt-queue-missing"}
 
 
 PROGRAM = """
