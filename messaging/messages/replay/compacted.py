@@ -36,7 +36,7 @@ class _Version:
     headers: bytes
     replays: int
     arrival: tuple[float, float]
-    """Orders it among MQTT payloads: milliseconds, then the offset of a replayed payload's dead letter."""
+    """Orders it among MQTT payloads: milliseconds, then the sequence number or offset of a dead letter."""
 
 
 class NewestRecords:
@@ -191,7 +191,8 @@ def _version(record: Record) -> _Version:
 
 def _arrival(record: Record) -> tuple[float, float]:
     arrived = messages.header(record, messages.ARRIVAL_HEADER) or b""
-    offset = messages.header(record, messages.OFFSET_HEADER) or b""
-    if arrived.isdigit() and offset.isdigit():
-        return float(arrived), float(offset)
+    sequence = messages.header(record, messages.SEQUENCE_HEADER)
+    order = sequence or messages.header(record, messages.OFFSET_HEADER) or b""
+    if arrived.isdigit() and order.isdigit():
+        return float(arrived), float(order)
     return record.timestamp or 0, math.inf

@@ -7,6 +7,7 @@ from typing import Any
 from messaging.admin import dead_letters, formats, matching
 from messaging.admin.record import name_of
 from messaging.streams.dead_letters import TRACEBACK_HEADER
+from messaging.streams.devices.rejected import SEQUENCE_HEADER
 from messaging.streams.model import HEADERS_BYTES
 
 MOST_CHARACTERS = 2_000
@@ -21,6 +22,7 @@ def text_of(dead_letter: Mapping[str, Any]) -> str:
     headers = {header["name"]: matching.text_of(header, "value") for header in dead_letter.get("headers", ())}
     ours = {name: headers.pop(name) for name in list(headers) if name.startswith("dlq.")}
     reasons = (ours.pop("dlq.error.class", ""), ours.pop("dlq.error.message", ""))
+    ours.pop(SEQUENCE_HEADER, "")  # only a replay needs it
     traceback = ours.pop(TRACEBACK_HEADER, "")
     key = {**dead_letter, "key": name_of(dead_letter["key"])} if "key" in dead_letter else dead_letter
     rows = [

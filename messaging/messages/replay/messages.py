@@ -15,6 +15,8 @@ ARRIVAL_HEADER = "mqtt.arrived"
 """On the records of a replayed MQTT payload: when the bridge got it, in milliseconds."""
 OFFSET_HEADER = "mqtt.dlq.offset"
 """On the same records. It orders payloads that arrived in one millisecond."""
+SEQUENCE_HEADER = "mqtt.sequence"
+"""Does so in place of the offset, and across partitions, if the dead letter has a sequence number."""
 OWN_HEADERS = "dlq."
 TARGET_HEADERS = ("dlq.group", "dlq.source.topic")
 """Kept on a message for a single consumer group: the platform's clients of other groups skip it."""

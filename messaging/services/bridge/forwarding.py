@@ -237,6 +237,7 @@ class Forwarder:
             reason,
             waiting.arrived_ms,
             is_cut=waiting.is_cut,
+            sequence=round(waiting.since * 10**9),
             trace=message.trace,
             of_value=coders.of_value if coders else None,
             of_key=coders.of_key if coders else None,

@@ -63,22 +63,14 @@ def of_dead_letter(
 
 
 def fields_in(payload: bytes, names: list[str], of_value: Coder) -> dict[str, Any]:
-    """Returns these fields of a JSON payload; of an array, those on which all elements agree."""
+    """Returns these fields of a payload that is a JSON object."""
     try:
         content = reading.json_of(payload)
     except (WireError, RecursionError):
         return {}
-    elements = [
-        {field: value for name, value in element.items() if (field := of_value.field_of(name)) in names}
-        for element in (content if isinstance(content, list) else [content])
-        if isinstance(element, dict)
-    ]
-    first, *others = elements or [{}]
-    return {
-        name: value
-        for name, value in first.items()
-        if isinstance(value, str | int) and all(other.get(name, value) == value for other in others)
-    }
+    members = content.items() if isinstance(content, dict) else ()
+    fields = {of_value.field_of(name): value for name, value in members if isinstance(value, str | int)}
+    return {name: fields[name] for name in names if name in fields}
 
 
 def _nearest(text: str, levels: Mapping[str, str], known: Mapping[str, Any], of_key: Coder | None) -> bytes:

@@ -10,6 +10,8 @@ from messaging.streams.dead_letters import MQTT_TOPIC_HEADER
 KEPT_BYTES = 500
 """How much of an oversized payload its dead letter keeps. It fits the smallest limit of any stream."""
 _ARRIVAL_HEADER = "dlq.mqtt.arrived"
+SEQUENCE_HEADER = "dlq.mqtt.sequence"
+"""Orders the payloads of one millisecond, whose dead letters may be in different partitions."""
 _REASON_HEADER = "dlq.error.message"
 _LONGEST_REASON = 1000
 _LONGEST_TOPIC = 500
@@ -26,7 +28,9 @@ class Origin(NamedTuple):
     """Whether the dead letter lacks the end of the payload, or may lack that of the topic."""
 
 
-def headers(topic: str, reason: str, arrived_ms: int, cut_from: int | None) -> dict[str, bytes]:
+def headers(
+    topic: str, reason: str, arrived_ms: int, cut_from: int | None, sequence: int | None
+) -> dict[str, bytes]:
     """Returns a dead letter's headers. `cut_from` is the size of a payload that is not kept whole."""
     topic = topic[:_LONGEST_TOPIC]
     reason = reason[:_LONGEST_REASON]
@@ -39,6 +43,8 @@ def headers(topic: str, reason: str, arrived_ms: int, cut_from: int | None) -> d
         _REASON_HEADER: f"MQTT topic {topic}: {reason}",
         "dlq.service": own_users.BRIDGE,
     }
+    if sequence is not None:
+        texts[SEQUENCE_HEADER] = str(sequence)
     return {name: text.encode(errors="replace") for name, text in texts.items()}
 
 

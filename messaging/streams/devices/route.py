@@ -152,6 +152,7 @@ class Route:
         arrived_ms: int,
         *,
         is_cut: bool = False,
+        sequence: int | None = None,
         trace: Trace = (),
         of_value: Coder | None = None,
         of_key: Coder | None = None,
@@ -160,10 +161,11 @@ class Route:
         levels = dict(zip(self.pattern.names, self.pattern.match(topic) or (), strict=False))
         known = dict(self.rules.constants)
         of_payload = [name for name in of_key.fields or () if name not in levels] if of_key else []
-        if of_payload and of_value and len(payload) <= self.limit:
+        # An array may hold several devices. Its sender's letters keep their order under one key.
+        if of_payload and of_value and not self.rules.split and len(payload) <= self.limit:
             known |= keys.fields_in(payload, of_payload, of_value)
         key = keys.of_dead_letter("/".join(levels.values()) or topic, levels, known, of_key)
-        headers = rejected.headers(topic, reason, arrived_ms, len(payload) if is_cut else None)
+        headers = rejected.headers(topic, reason, arrived_ms, len(payload) if is_cut else None, sequence)
         kept = payload[:KEPT_BYTES] if is_cut else payload
         return OutgoingRecord(self.queue, kept, key, (*headers.items(), *trace))
 

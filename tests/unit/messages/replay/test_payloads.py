@@ -66,3 +66,10 @@ def test_a_compacted_stream_takes_payloads_only_in_the_order_of_their_arrival():
     messages = [decide(letter(arrived=arrived, offset=offset)).messages[0] for arrived, offset in arrivals]
 
     assert [newest.takes_payload(message) for message in messages] == [False, True, False, True]
+
+
+def test_payloads_of_one_millisecond_keep_their_order_across_partitions():
+    newest = NewestRecords({b"a"}, [])
+    later, earlier = letter(offset=0, sequence=8), letter(offset=5, sequence=7)
+
+    assert [newest.takes_payload(decide(each).messages[0]) for each in (later, earlier)] == [True, False]

@@ -102,3 +102,10 @@ def test_a_long_key_in_the_payload_leaves_room_in_the_queue():
     key = letter_key(keyed(id="string", unit="string"), json.dumps({"unit": "c" * HEADERS_BYTES}))
 
     assert key == b"t5"
+
+
+def test_the_letters_of_a_gateway_that_sends_arrays_share_one_key():
+    stream = routed(avro(n="int"), {"key": json.dumps(record("K", id="string"))}, topic="d/+", split=True)
+    payloads = ['{"id": "a"}', '[{"id": "a"}]', '[{"id": "a"}, {"id": "b"}]']
+
+    assert {letter_key(stream, payload) for payload in payloads} == {b"d/t5"}
