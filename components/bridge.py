@@ -8,7 +8,7 @@ from messaging.conventions import tokens
 
 
 class Bridge(pulumi.ComponentResource):
-    """The bridge. It waits for topics, schemas and rights by itself, and no other resource depends on it."""
+    """The bridge. It waits for topics, schemas and rights by itself."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
         opts = component_options("Bridge", name, opts, engine=args.settings.host.engine)

@@ -20,13 +20,17 @@ from messaging.components.runtime import deployed
 from messaging.config.security import MTLS, SCRAM
 from messaging.conventions import ports, tokens
 from messaging.conventions.naming import (
+    BRIDGE,
+    DEVICES_AUTHORITY,
     DNS_RECORDS,
     GIVEN_CERTIFICATE,
     GIVEN_EXPIRES,
     LOAD_BALANCER,
     MONITORING,
+    MQTT,
     SECRETS,
 )
+from messaging.devices import rabbit_rules
 from messaging.errors import MessagingError
 from messaging.security import certificates, own_users
 from messaging.security.credentials import OWN_FILE, OWN_TRUST_FILE
@@ -37,6 +41,8 @@ DAYS = 365
 """Validity of the certificates that applications see or present. They are renewed while brokers run."""
 OWN_DAYS = 3650
 """Validity of the internal certificates, which are never renewed. Their authority signs nothing else."""
+DEVICES_DAYS = 30 * 365
+"""Validity of the devices' authority. Replacing it means visiting every device, so it must outlive them."""
 ENDS_FILE = "certificates.prom"
 """Prometheus metrics with the expiry time of each certificate that is renewed."""
 AUTHORITY_ENDS_FILE = "authorities.prom"
@@ -51,6 +57,10 @@ class Certificates(pulumi.ComponentResource):
     """The certificate authorities that applications must trust, as PEM."""
     own: Authority
     """Signs the internal certificates."""
+    devices: Authority | None = None
+    """Signs the certificates of the MQTT broker, its bridge and its devices. Nothing else trusts it."""
+    mqtt_certificate: pulumi.Output[str] | None = None
+    """The certificate that devices see."""
     operator: Certificate
     """The client certificate with which Pulumi logs in."""
     logins: dict[str, pulumi.Output[dict[str, Any]]]
@@ -93,6 +103,10 @@ class Certificates(pulumi.ComponentResource):
         self._trusted = pulumi.Output.concat(*(ca.certificate for ca in (self._signer, *others)))
         self.trust = pulumi.Output.from_input(self._security.given_trust or self._trusted)
         self.own = self._authority("own")
+        if plan.containers_of(MQTT):
+            # As with the broker's volume: a switch that is set by mistake must not lock all devices out.
+            protect = plan.settings.deployment.protect_data or None
+            self.devices = self._authority(DEVICES_AUTHORITY, {"days": DEVICES_DAYS}, protect=protect)
         self.operator = self._certificate("operator", own_users.NODE, (), self.own, OWN_DAYS)
         self.logins = {user: self._login(user) for user in users}
         self._service_files: pulumi.Output[dict[str, str]] | None = None
@@ -132,9 +146,12 @@ class Certificates(pulumi.ComponentResource):
         """Declares the certificate with which an application logs in as ``user``."""
         return self._certificate(f"{user}-user", user, (), self._signer, DAYS)
 
-    def _authority(self, name: str) -> Authority:
-        common_name = f"{self._plan.topology.network} {name}"
-        authority = Authority(f"{self._prefix}{name}-authority", {"commonName": common_name}, self._child)
+    def _authority(
+        self, name: str, inputs: Mapping[str, int] | None = None, *, protect: bool | None = None
+    ) -> Authority:
+        inputs_with_name = {"commonName": f"{self._plan.topology.network} {name}", **(inputs or {})}
+        options = pulumi.ResourceOptions(parent=self, protect=protect)
+        authority = Authority(f"{self._prefix}{name}-authority", inputs_with_name, options)
         self.generated.append((authority, authority.key))
         self._authorities[name] = authority.certificate
         return authority
@@ -164,7 +181,7 @@ class Certificates(pulumi.ComponentResource):
         }
         issued = Certificate(f"{self._prefix}{name}-certificate", inputs, self._child)
         self.generated.append((issued, issued.key))
-        if signer is self._signer:
+        if signer in (self._signer, self.devices):
             self._expiring[name] = issued.certificate
         return issued
 
@@ -206,6 +223,8 @@ class Certificates(pulumi.ComponentResource):
         if blueprint.role == LOAD_BALANCER:
             operator = {"username": own_users.OPERATOR, "password": self.password}
             files |= {OPERATORS_FILE: _passwords([operator]), USERS_FILE: _passwords(self.logins.values())}
+        if self.devices and blueprint.role in {MQTT, BRIDGE}:
+            files |= self._mqtt_files(blueprint, self.devices)
         if blueprint.role == MONITORING:
             files[ENDS_FILE] = pulumi.Output.all(**self._expiring).apply(certificates.expiry_metrics)
             files[AUTHORITY_ENDS_FILE] = pulumi.Output.all(**self._authorities).apply(self._authority_metrics)
@@ -229,6 +248,18 @@ class Certificates(pulumi.ComponentResource):
             inputs[GIVEN_EXPIRES] = certificates.expires(given).timestamp()
         options = pulumi.ResourceOptions(parent=self, depends_on=[secrets, *self.files[-1:]])
         self.files.append(SecretFiles(f"{self._prefix}{name}-files{suffix}", inputs, options))
+
+    def _mqtt_files(self, blueprint: Blueprint, signer: Authority) -> dict[str, pulumi.Output[str]]:
+        """Returns the files with which the MQTT broker and the bridge know each other, and devices."""
+        name = f"{blueprint.name}-mqtt"
+        if blueprint.role == BRIDGE:
+            issued = self._certificate(name, rabbit_rules.BRIDGE, (rabbit_rules.BRIDGE,), signer, DAYS)
+        else:
+            host = blueprint.host
+            names = dict.fromkeys((blueprint.name, "localhost", "127.0.0.1", host.address, host.advertised))
+            issued = self._certificate(name, blueprint.name, tuple(names), signer, DAYS)
+            self.mqtt_certificate = issued.certificate
+        return {rabbit_rules.PAIR_FILE: issued.together, rabbit_rules.AUTHORITY_FILE: signer.certificate}
 
     def _with_service_login(self, files: Mapping[str, pulumi.Input[str]]) -> Mapping[str, pulumi.Input[str]]:
         """Adds the files of the services' login."""

@@ -81,12 +81,12 @@ class ServiceArgs:
 
 
 class OtherService(pulumi.ComponentResource):
-    """A service without a component of its own. No other resource depends on it."""
+    """A service without a component of its own."""
 
     def __init__(self, name: str, args: ServiceArgs, opts: pulumi.ResourceOptions) -> None:
         opts = component_options("Service", name, opts, engine=args.settings.host.engine)
         super().__init__(tokens.SERVICE, name, None, opts)
-        args.all_containers(name, parent=self)
+        self.containers = args.all_containers(name, parent=self)
         self.register_outputs({})
 
 

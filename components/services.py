@@ -3,9 +3,11 @@
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
+from typing import TYPE_CHECKING
 
 import pulumi
 
+from messaging.components import device_logins
 from messaging.components.access import Users
 from messaging.components.backup import Backup, Secret
 from messaging.components.bridge import Bridge
@@ -24,6 +26,9 @@ from messaging.components.runtime import program_end
 from messaging.conventions import naming, service_table
 from messaging.streams.model import StreamEntry
 
+if TYPE_CHECKING:
+    from messaging.components.certificates import Certificates
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Foundation:
@@ -38,9 +43,12 @@ class Foundation:
     """The stack's own Schema Registries, which start after the brokers."""
     logins: Sequence[pulumi.Resource] = ()
     """The services' certificates and ACLs."""
+    certificates: Certificates | None = None
     users: Users | None = None
     secrets: Sequence[Secret] = ()
     """The generated secrets of which the backup keeps a copy."""
+    streams: Sequence[StreamEntry] = ()
+    """Those of the catalogue."""
     final_streams: Callable[[], Sequence[StreamEntry]] | None
     """Returns all streams when a user's program has ended. None if the catalogue has them all."""
 
@@ -49,6 +57,7 @@ def declare_services(base: Foundation) -> None:
     """Declares each planned service, except those that the platform declares with its cluster."""
     for warning in pages.refused_by_browsers(base.plan.pages, base.plan.settings):
         pulumi.log.warn(warning)
+    declared: dict[str, pulumi.Resource | None] = {}
     for role in base.plan.services:
         if role in _DECLARED_WITH_CLUSTER:
             continue
@@ -58,7 +67,33 @@ def declare_services(base: Foundation) -> None:
         names_topics = role == naming.CANARY and args.settings.existing is not None
         if base.final_streams and (names_topics or service_table.entry(role).follows_streams):
             args = _follow_streams(role, args, base, base.final_streams)
-        _DECLARATIONS.get(role, _containers)(base.prefix + role, args, base)
+        declared[role] = _DECLARATIONS.get(role, _containers)(base.prefix + role, args, base)
+    _device_logins(declared.get(naming.MQTT), declared.get(naming.BRIDGE), base)
+
+
+def _device_logins(broker: pulumi.Resource | None, bridge: pulumi.Resource | None, base: Foundation) -> None:
+    cluster = base.cluster
+    if not (
+        isinstance(broker, OtherService)
+        and bridge
+        and base.certificates
+        and isinstance(cluster, KafkaCluster)
+    ):
+        return
+
+    def patterns() -> dict[str, str]:
+        streams = base.final_streams() if base.final_streams else base.streams
+        return {stream.name: stream.mqtt_topic for stream in streams if stream.mqtt_topic}
+
+    device_logins.declare(
+        base.prefix + naming.MQTT,
+        base.hosts.service(naming.MQTT),
+        program_end.value_at_end(patterns) if base.final_streams else patterns(),
+        broker=broker,
+        bridge=bridge,
+        cluster=cluster,
+        certificates=base.certificates,
+    )
 
 
 def _follow_streams(
@@ -87,9 +122,9 @@ def _containers(name: str, args: ServiceArgs, base: Foundation) -> None:
     OtherService(name, args, base.hosts.options)
 
 
-def _mqtt(name: str, args: ServiceArgs, base: Foundation) -> None:
+def _mqtt(name: str, args: ServiceArgs, base: Foundation) -> OtherService:
     # The MQTT broker needs nothing of Kafka, so it boots beside the brokers.
-    OtherService(name, replace(args, depends_on=[*base.hosts.ready, *base.logins]), base.hosts.options)
+    return OtherService(name, replace(args, depends_on=[*base.hosts.ready, *base.logins]), base.hosts.options)
 
 
 def _ui(_name: str, args: ServiceArgs, base: Foundation) -> None:
@@ -116,13 +151,13 @@ def _backup(name: str, args: ServiceArgs, base: Foundation) -> None:
         Backup(name, backup.store, args, base.hosts.ready, base.hosts.options, base.secrets)
 
 
-def _bridge(name: str, args: ServiceArgs, base: Foundation) -> None:
-    Bridge(name, args, base.hosts.options)
+def _bridge(name: str, args: ServiceArgs, base: Foundation) -> Bridge:
+    return Bridge(name, args, base.hosts.options)
 
 
 _DECLARED_WITH_CLUSTER = (naming.LOAD_BALANCER, naming.SCHEMA_REGISTRY)
 """Brokers and streams depend on these."""
-_DECLARATIONS: dict[str, Callable[[str, ServiceArgs, Foundation], None]] = {
+_DECLARATIONS: dict[str, Callable[[str, ServiceArgs, Foundation], pulumi.Resource | None]] = {
     naming.UI: _ui,
     naming.MONITORING: _monitoring,
     naming.CANARY: _canary,

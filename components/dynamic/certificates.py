@@ -34,11 +34,11 @@ class AuthorityProvider(EmptyProvider):
 
     def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:
         """Generate the key and the certificate."""
-        return asdict(certificates.authority(news["commonName"], AUTHORITY_DAYS))
+        return asdict(certificates.authority(news["commonName"], int(news.get("days", AUTHORITY_DAYS))))
 
 
 class Authority(DynamicResource, provider=AuthorityProvider):
-    """A certificate authority."""
+    """A certificate authority, valid for ``days`` or else for ten years."""
 
     computed = ("certificate", "key")
     certificate: pulumi.Output[str]

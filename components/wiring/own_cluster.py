@@ -187,8 +187,10 @@ class _Wiring:
                 kafka_ready=cluster.ready,
                 registries=registry.containers,
                 logins=logins,
+                certificates=certificates,
                 users=users,
                 secrets=certificates.generated if certificates else (),
+                streams=self.catalogue.entries,
                 final_streams=self.scope.final_streams(self.catalogue),
             )
         )

@@ -33,6 +33,7 @@ class _All(Commands):
         "schema": "schemas",
         "group": "groups",
         "acl": "acls",
+        "device": "devices",
         "dlq": "dead_letters",
         "import": "importing",
         "apply": "apply",

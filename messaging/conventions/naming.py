@@ -62,6 +62,8 @@ REGISTRY_TOPICS = (SCHEMAS_TOPIC, f"{SCHEMAS_TOPIC}-snapshots", f"{SCHEMAS_TOPIC
 """All topics of Apicurio's registry. Confluent's has only the first."""
 REPLAYS_TOPIC = "_messaging-replays"
 """Records which dead letters were replayed."""
+DEVICES_TOPIC = "_messaging-devices"
+"""The list of the devices that may log in at the stack's MQTT broker."""
 
 REPLAY_PREFIX = "messaging-replay."
 """With a queue's name: the consumer group and the transactional id of its replay."""
@@ -84,6 +86,8 @@ DNS_RECORDS = "dnsRecords"
 """The output that has the address for each host's DNS name."""
 GIVEN_CERTIFICATE = "given"
 """Stands for the holder of ``security.certificate``, in `health` and in alerts."""
+DEVICES_AUTHORITY = "mqtt.devices"
+"""The name of the devices' authority. Those in ``security.authorities`` have no dot."""
 GIVEN_EXPIRES = "givenExpires"
 """An input of the resources that deploy that certificate: when it expires, in seconds since 1970."""
 THROTTLES = ("follower.replication.throttled.replicas", "leader.replication.throttled.replicas")

@@ -12,6 +12,7 @@ from messaging.report.preview import Preview
 
 _NO_DRIFT = {
     "partitions",
+    "device-certificate",
     "few-replicas",
     "low-min-isr",
     "no-spare-replica",

@@ -51,6 +51,9 @@ CHANGING = {
     "apply": Change(
         "--brokers localhost:9092 --registry http://localhost:8081", "a stack owns", is_idle=True
     ),
+    "device add": Change("s-1", "no list of devices", is_idle=True),
+    "device revoke": Change("s-1", "no list of devices", is_idle=True),
+    "device sync": Change(names="no list of devices", is_idle=True),
     "hold": Change(names="sensor-data"),
     "resume": Change(names="sensor-data", asks=True),
     "upgrade-metadata": Change(
@@ -99,6 +102,7 @@ READING = {
     "group describe": "samplers",
     "group lag": "samplers",
     "acl list": "",
+    "device list": "",
     "dlq list": "",
     "dlq show": "notifications",
     "backup inspect": "samples.backup",

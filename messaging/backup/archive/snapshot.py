@@ -20,6 +20,7 @@ from messaging.backup.archive import ends, members
 from messaging.backup.archive import records as partitions
 from messaging.backup.archive.archive import RECORDS, ArchiveError, ArchiveReader, ArchiveWriter
 from messaging.backup.log.brokers import Ends
+from messaging.conventions.naming import DEVICES_TOPIC
 from messaging.errors import CommandError, MessagingError
 from messaging.kafka.damage import RUNBOOK
 from messaging.kafka.model import PartitionId, TopicMetadata
@@ -97,7 +98,7 @@ def _check_names(connection: ClusterConnection, chosen: Sequence[str]) -> None:
         )
     for name in chosen:
         lookup.topic(cluster, name)
-        if name.startswith(contents.OF_SERVICES) and name not in platform.topics:
+        if name.startswith(contents.OF_SERVICES) and name not in (*platform.topics, DEVICES_TOPIC):
             raise CommandError(
                 f"{name} is not backed up: it is internal to a service, which creates it again"
             )
@@ -107,7 +108,7 @@ def _wanted(
     topics: Mapping[str, TopicMetadata], chosen: Sequence[str], declared: Collection[str]
 ) -> list[TopicMetadata]:
     return [topics[name] for name in chosen] or [
-        topic for topic in topics.values() if not topic.internal or topic.name in declared
+        topic for topic in topics.values() if not topic.internal or topic.name in (*declared, DEVICES_TOPIC)
     ]
 
 

@@ -10,6 +10,7 @@ from messaging.admin import formats
 from messaging.backup.restore.source import Chunk, SavedLog, Source
 from messaging.backup.store import DamagedError, Gap, Notes, Piece, Point, Span, Store, holes, restores
 from messaging.backup.store.layout import topic_id
+from messaging.conventions.naming import DEVICES_TOPIC
 from messaging.errors import MessagingError
 from messaging.kafka.model import PartitionId
 
@@ -88,10 +89,13 @@ def source(
     """
     starts = starts or {}
     spans = {(span.topic, span.partition): span for span in point.spans}
+    newest = next(store.readable(store.numbers(point.number)[::-1]), point)
+    later = _last_with_devices(store, point, newest)
+    device_spans = [span for span in later.spans if span.topic == DEVICES_TOPIC]
+    spans |= {(span.topic, span.partition): span for span in device_spans}
     spans |= {partition: replace(spans[partition], start=start) for partition, start in starts.items()}
     ids = {span.topic_id for span in point.spans}
 
-    newest = next(store.readable(store.numbers(point.number)[::-1]), point)
     spoiled = restores.lacking(point, restores.listed_in(newest))
     unfinished = [topic for topic in spoiled if not chosen or topic in chosen]
 
@@ -100,13 +104,18 @@ def source(
     def document(kind: str) -> Any:
         return store.document(point.documents[kind]) if kind in point.documents else []
 
+    topics = [*document("topics")]
+    if device_spans and all(topic["name"] != DEVICES_TOPIC for topic in topics):
+        later_topics = store.document(later.documents["topics"])
+        topics += [topic for topic in later_topics if topic["name"] == DEVICES_TOPIC]
+
     return Source(
         cluster_id=point.cluster_id,
         made_at=point.time,
         moment=point.time,
-        topic_ids={span.topic: span.topic_id for span in point.spans if span.topic_id != topic_id(None)},
+        topic_ids={span.topic: span.topic_id for span in spans.values() if span.topic_id != topic_id(None)},
         level=point.notes.get(Notes.REGISTRY, {}).get("compatibility"),
-        topics=document("topics"),
+        topics=topics,
         quotas=document("quotas"),
         subjects=document("schemas"),
         deleted=document("deleted"),
@@ -126,6 +135,21 @@ def source(
             *((topic, hint) for topic in chosen for hint in _deleted_topic_hints(store, point, topic)),
         ],
     )
+
+
+def _last_with_devices(store: Store, point: Point, newest: Point) -> Point:
+    """Return the last point that continues this one's list of devices.
+
+    That list never goes back in time: revoked devices would get in again, and later ones would not.
+    """
+
+    def list_in(candidate: Point) -> str:
+        return next((span.folder for span in candidate.spans if span.topic == DEVICES_TOPIC), "")
+
+    folder = list_in(point)
+    if folder in {"", list_in(newest)}:
+        return newest
+    return store.last_where(lambda later: list_in(later) == folder, store.numbers(point.number)) or point
 
 
 def _log(store: Store, span: Span, *, skips_damaged: bool = False) -> SavedLog:

@@ -24,7 +24,7 @@ from messaging.backup.rounds.schema_reader import SchemaReader
 from messaging.backup.store import Damage, Notes, Point, Store, StoreError, marks, restores
 from messaging.backup.store.layout import SECRETS, point_name, topic_id
 from messaging.conventions.history import HistoryStore, written
-from messaging.conventions.naming import SETTING_GROUP_PREFIX
+from messaging.conventions.naming import DEVICES_TOPIC, SETTING_GROUP_PREFIX
 from messaging.errors import MessagingError
 from messaging.kafka.damage import RUNBOOK
 from messaging.kafka.model import Metadata, PartitionId
@@ -165,7 +165,7 @@ class Rounds:
         names = [
             name
             for name, topic in sorted(layout.topics.items())
-            if not topic.internal or name in self._declared
+            if not topic.internal or name in self._declared or name == DEVICES_TOPIC
         ]
         same_topics = {
             span.topic

@@ -51,6 +51,19 @@ class ExpiredOffsets(NamedTuple):
     offsets: range
 
 
+class DeviceStatus(NamedTuple):
+    """The devices that log in at the stack's MQTT broker. Each member but the first has their names."""
+
+    days_left: Mapping[str, int]
+    """Until each device's newest certificate expires."""
+    of_other_authority: Sequence[str] = ()
+    not_admitted: Sequence[str] = ()
+    not_revoked: Sequence[str] = ()
+    not_recorded: Sequence[str] = ()
+    strangers: Sequence[str] = ()
+    has_list: bool = True
+
+
 class QuotaLimit(NamedTuple):
     """One limit of a quota."""
 
@@ -129,6 +142,7 @@ class Answers:
     unscraped: Sequence[str] | NoAnswer | None = None
     services: Mapping[str, ServiceAnswer] = field(default_factory=dict)
     """The services that report their own status, by role."""
+    devices: DeviceStatus | NoAnswer | None = None
     expiry: tuple[int, str] | None = None
     """Days left and holder of the certificate that expires first."""
     unknown: Mapping[str, str] = field(default_factory=dict)

@@ -15,6 +15,7 @@ from messaging.operations.health import (
     by_hand,
     clocks,
     cluster,
+    devices,
     dns,
     group_offsets,
     old_site,
@@ -72,6 +73,7 @@ class Diagnosis:
                 yield f"certificates: the next to expire is that of {holder}, in {days} days"
         for role, service in answers.services.items():
             yield check_of(role).summary(service.status)
+        yield from devices.summary(answers)
         if isinstance(answers.old_site, NoAnswer):
             why = (
                 "did not answer in time" if answers.old_site.is_late else "is deleted, or cannot be read here"
@@ -155,6 +157,8 @@ class Diagnosis:
             yield "loadBalancer", {"down": [] if is_silent else down, "answers": not is_silent}
         if answers.expiry:
             yield "certificates", {"holder": answers.expiry[1], "days": answers.expiry[0]}
+        if answers.devices is not None:
+            yield "devices", devices.plain(answers.devices)
         if answers.unscraped is not None:
             yield "monitoring", {"blind": services.blindness(answers)}
         for role, service in answers.services.items():
@@ -242,6 +246,7 @@ def _findings(answers: Answers, view: View | None, quorum: Quorum | None) -> lis
         *services.judge_registry(answers, view),
         *services.judge_surroundings(answers, at_fault),
         *judge_services(answers, at_fault),
+        *devices.judge(answers, at_fault),
         *dns.judge(answers),
         *old_site.judge(answers),
         *secrets_copy.judge(answers),

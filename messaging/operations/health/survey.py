@@ -18,6 +18,7 @@ from messaging.operations.health import (
     access,
     checks,
     consumers,
+    devices,
     hosts,
     inside,
     old_site,
@@ -134,6 +135,8 @@ class Survey:
             self._gaps.note("the subjects", f"{declared.registry} asks for a password", is_expected=True)
         elif declared.registry or "schemaRegistryUrl" in outputs or not is_own:
             questions["subjects"] = self._ask(checks.subjects, stack, declared)
+        if outputs and devices.log_in(stack):
+            questions["devices"] = self._ask(devices.ask, stack, self._connect)
         containers = {item.role: item for item in state.objects if item.kind == "container"}
         statuses = {
             entry.role: self._ask(check_of(entry.role).ask, stack, containers[entry.role])

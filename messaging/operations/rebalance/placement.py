@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from messaging.cluster import canary_topic
-from messaging.conventions.naming import OFFSETS_TOPIC, REGISTRY_TOPICS, REPLAYS_TOPIC
+from messaging.conventions.naming import DEVICES_TOPIC, OFFSETS_TOPIC, REGISTRY_TOPICS, REPLAYS_TOPIC
 from messaging.errors import CommandError
 from messaging.kafka.model import Broker, Partition
 from messaging.texts.text import short_list
@@ -19,6 +19,7 @@ _PLATFORM_TOPICS = {
     *(OFFSETS_TOPIC, "__transaction_state", "__share_group_state", "__remote_log_metadata"),
     *REGISTRY_TOPICS,
     REPLAYS_TOPIC,
+    DEVICES_TOPIC,
 }
 """Topics that Kafka, the Schema Registry and the command line create for themselves."""
 

@@ -1,180 +1,306 @@
-"""Logins and rights in the RabbitMQ of examples/devices, and what it keeps without a bridge."""
+"""Devices log in at a secured stack's RabbitMQ: `messaging device`, updates, faults and a recovery.
+
+The tests share one platform, in this order. `-s` shows the times for a fleet.
+"""
 
 import json
-import re
-import shutil
-from contextlib import closing
+import ssl
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
+from datetime import UTC, datetime
 
 import pytest
+import yaml
 from paho.mqtt.client import MQTTv5
 
-from tests.support import disks, harness, rabbitmq
-from tests.support.fleet import Connection, Fleet
+from messaging.backup.store import Location, Store
+from messaging.conventions.naming import DEVICES_TOPIC
+from tests.support import devices, harness
+from tests.support.device_logins import SecuredBroker
 
-pytestmark = rabbitmq.installed
-LONGEST_NAME = "A_" + "x" * 46
+pytestmark = pytest.mark.timeout(900)
+MAC = "a4:cf:12:0b:7e:01"
+LONG = "L" * 128
+FLEET = 10_000
+
+
+class Site:
+    def __init__(self, workspace, store):
+        self.workspace = workspace
+        self.store = store
+        self.broker = SecuredBroker(workspace)
+
+    def run(self, *words, **options):
+        done = self.workspace.command("messaging", *words, **options)
+        assert "Traceback" not in done.text, done.text
+        return done
+
+    def device(self, *words, **options):
+        return self.run("device", *words, **options)
+
+    def names(self, *words):
+        return self.device("list", "-o", "name", *words).out.split()
+
+    def findings(self):
+        health = self.run("health", "-o", "json", check=False).json()
+        return [finding for finding in health["findings"] if "device" in finding["kind"] + finding["subject"]]
+
+    def set_pattern(self, pattern):
+        file = self.workspace.root / "schemas/streams.yaml"
+        catalogue = yaml.safe_load(file.read_text())
+        catalogue["streams"]["sensor-data"]["mqtt"] = {"topic": pattern}
+        file.write_text(yaml.safe_dump(catalogue))
+
+    def sensors(self):
+        lines = self.run("topic", "consume", "sensor-data", "-o", "json").out.splitlines()
+        return {json.loads(line)["value"]["sensor_id"] for line in lines}
+
+    def wait_for_point(self):
+        now = time.time() * 1000
+        store = Store.open(Location(str(self.store)))
+        harness.wait_for(
+            lambda: store.newest() and store.newest().saved_at > now, "a new point", 180, pause=1
+        )
+        return store.newest()
+
+    @contextmanager
+    def stopped(self, name):
+        self.workspace.container(name).stop()
+        try:
+            yield
+        finally:
+            self.run("start")
 
 
 @pytest.fixture(scope="module")
-def broker(tmp_path_factory):
-    with rabbitmq.running(tmp_path_factory.mktemp("rabbitmq")) as broker:
-        broker.add(["s-1", "s-11", LONGEST_NAME])
-        yield broker
+def site(tmp_path_factory):
+    store = tmp_path_factory.mktemp("stores") / "live"
+    store.mkdir()
+    with harness.new_workspace(tmp_path_factory.mktemp("logins")) as workspace:
+        site = Site(workspace, store)
+        site.set_pattern(devices.PATTERN)
+        workspace.change_settings("mqtt", {"enabled": True})
+        workspace.change_settings("security", {"profile": "tls+scram"})
+        workspace.change_settings("backup", {"to": str(store), "every": "5s"})
+        workspace.change_settings("ui", {"enabled": False})
+        workspace.up("--skip-preview")
+        site.device("add", "s", "s.1", "s-1", "s/1", MAC, LONG)
+        yield site
 
 
-def as_bridge(broker, **options):
-    return closing(Connection(broker, "bridge", clean_session=False, **options))
+def test_each_reading_reaches_the_stream_under_its_devices_name(site):
+    names = {"s", "s.1", "s-1", MAC, LONG}
+
+    assert all(map(site.broker.accepts, names))
+
+    harness.wait_for(lambda: site.sensors() >= names, "the readings", 120)
+    assert site.findings() == []
 
 
-def publish(broker, name, topic=None, payload="", **options):
-    with closing(Connection(broker, name, **options)) as device:
-        device.publish(topic or f"devices/{name}/readings", payload)
+@pytest.mark.parametrize("other", ["s.1", "s/1", "s-1", "S", "+", "*"])
+def test_a_device_neither_writes_nor_reads_as_another(site, other):
+    assert other == "+" or not site.broker.accepts("s", f"devices/{other}/readings")
+    assert other == "s/1" or not site.broker.subscribes("s", f"devices/{other}/#")
+    assert not site.broker.accepts("s/1", "devices/s/readings")
 
 
-def wait_for_payload(bridge, payload):
-    bridge.wait(lambda: payload in [message.payload for message in bridge.received])
+def test_a_device_subscribes_only_below_its_name(site):
+    assert site.broker.subscribes("s.1", "devices/s.1/commands/+")
+    assert not any(site.broker.subscribes("s.1", wide) for wide in ("#", "devices/#", "devices/s/1/#"))
 
 
-@pytest.mark.parametrize("name", ["s-1", LONGEST_NAME])
-def test_a_reading_before_any_subscription_waits_for_the_bridge(broker, name):
-    publish(broker, name, payload=name)
-
-    with as_bridge(broker) as bridge:
-        wait_for_payload(bridge, name.encode())
-
-
-@pytest.mark.parametrize(
-    "topic",
-    ["devices/s-11/readings", "devices/s-1/reading", "devices/s-1/readings/x", "x/devices/s-1/readings"],
-)
-def test_publishing_outside_the_own_topics_is_not_acknowledged(broker, topic):
-    with closing(Connection(broker, "s-1")) as device, pytest.raises(ConnectionError):
-        device.publish(topic)
-
-
-@pytest.mark.parametrize("options", [{"qos": 2}, {"payload": b"x" * 262_145}], ids=["qos-2", "large"])
-def test_publishing_what_the_readme_excludes_is_not_acknowledged(broker, options):
-    with closing(Connection(broker, "s-1", protocol=MQTTv5)) as device:
-        device.publish("devices/s-1/readings", b"x" * 260_000)
-        with pytest.raises(ConnectionError):
-            device.publish("devices/s-1/readings", **options)
-
-
-def test_a_device_with_more_filters_keeps_them_when_renewed_and_reads_no_other_device(broker):
-    broker.shell(
-        re.findall(r"`(python devices.py add plug-1 .*)`", (broker.folder / "README.md").read_text())[0]
+def test_a_certificate_opens_neither_another_session_nor_kafka(site):
+    own = site.broker.tls("s")
+    assert not site.broker.accepts("bridge", "devices/s/readings", tls=own)
+    assert not site.broker.accepts("s-1", "devices/s/readings", tls=own)
+    without = ssl.create_default_context(cafile=site.broker.folder / "authority.pem")
+    assert not site.broker.accepts("s", tls=without, login=("bridge", "any"))
+    trusted = site.workspace.outputs()["authorities"] + site.workspace.execute(
+        "kafka-dev", "cat", "/etc/kafka/secrets/own-ca.pem"
     )
-    earlier = broker.tls("plug-1")
-    broker.add(["plug-1"])
-
-    publish(broker, "plug-1", "tele/plug-1/SENSOR", tls=earlier)
-    with closing(Connection(broker, "plug-1", clean_session=False)) as device:
-        device.subscribe("cmnd/plug-1/#")
-        device.publish("tele/plug-1/STATE")
-    queue = {"name": "mqtt-subscription-plug-1qos1", "type": "classic", "policy": "devices-keep-little"}
-    assert queue in broker.rows("list_queues name type policy")
-    for name, topic in (("plug-1", "#"), ("plug-1", "cmnd/+/#"), ("s-1", "devices/s-11/readings")):
-        with closing(Connection(broker, name)) as device, pytest.raises(ConnectionError):
-            device.subscribe(topic)
-    assert "plug-1  tele/plug-1/+" in broker.shell("python devices.py list").out
+    assert (site.broker.folder / "authority.pem").read_text() not in trusted
 
 
-@pytest.mark.parametrize(
-    ("name", "topic"), [("edge-1", "spBv1.0/plant/NDATA/edge-1"), ("zigbee2mqtt", "zigbee2mqtt/hall/door")]
-)
-def test_the_readmes_gateways_reach_the_bridge_with_their_topics_unchanged(broker, name, topic):
-    readme = (broker.folder / "README.md").read_text()
-    broker.shell(re.findall(rf"`(python devices.py add {name} .*?)`", readme)[0])
+def test_a_dry_run_and_a_faulty_list_change_nothing(site):
+    before = site.names(), sorted(site.broker.folder.rglob("*"))
 
-    publish(broker, name, topic)
+    assert site.device("add", "new", "s", "--dry-run").out.split("\n")[:2] == [
+        "would add new",
+        "would renew the certificate of s",
+    ]
+    assert site.device("revoke", "s", "--dry-run", "-o", "json").json() == {"revoked": ["s"], "dryRun": True}
+    assert "only by case" in site.device("add", "new", "S-1", check=False).err
+    assert "no device s-9" in site.device("revoke", "s", "s-9", "--yes", check=False).err
+    assert "--yes" in site.device("revoke", "s", check=False).err
 
-    with as_bridge(broker) as bridge:
-        bridge.wait(lambda: topic in [message.topic for message in bridge.received])
-    with pytest.raises(ConnectionError):
-        publish(broker, name, "spBv1.0/plant/NDATA/edge-2")
-
-
-def test_connecting_with_the_bridges_client_id_is_refused_and_leaves_it_connected(broker):
-    with as_bridge(broker) as bridge:
-        for options in ({"tls": broker.tls("s-1")}, {"tls": broker.tls(), "login": ("bridge", "a password")}):
-            with pytest.raises(OSError, match=r"closed|SSL|reset"):
-                Connection(broker, "bridge", **options)
-        publish(broker, "s-1", payload="still there")
-
-        wait_for_payload(bridge, b"still there")
-    assert "guest" not in [row["user"] for row in broker.rows("list_users")]
+    assert (site.names(), sorted(site.broker.folder.rglob("*"))) == before
+    assert site.broker.accepts("s")
 
 
-def test_the_bridges_certificate_can_neither_delete_the_queue_nor_publish(broker):
-    with pytest.raises(ConnectionError):
-        Connection(broker, "bridge", clean_session=True)
-    with as_bridge(broker) as bridge, pytest.raises(ConnectionError):
-        bridge.publish("devices/s-1/readings")
+def test_a_renewal_keeps_the_key_and_the_filters_and_ends_the_warning(site):
+    site.device("add", "plug", "--publish", "tele/{name}/+", "--subscribe", "cmnd/{name}/#", "--days", "100")
+    key = (site.broker.folder / "plug.key").read_text()
+    earlier = site.broker.tls("plug")
+    assert [finding["kind"] for finding in site.findings()] == ["device-certificate"]
+
+    (site.workspace.root / "due.txt").write_text("\n".join(site.names("--expiring", "180")))
+    (renewed,) = site.device("add", "--file", "due.txt", "-o", "json").json()["devices"]
+
+    assert (renewed["name"], renewed["result"]) == ("plug", "renewed")
+    assert (site.broker.folder / "plug.key").read_text() == key
+    assert site.broker.accepts("plug", "tele/plug/SENSOR", tls=earlier)
+    assert site.broker.subscribes("plug", "cmnd/plug/#")
+    assert site.findings() == []
 
 
-def test_a_message_that_is_delivered_thirty_times_stays_only_with_the_examples_policy(broker):
-    def stays(payload):
-        publish(broker, "s-1", payload=payload)
-        for number in range(30):
-            marker = b"%s %d" % (payload, number)
-            publish(broker, "s-1", payload=marker)
-            with as_bridge(broker, manual_ack=True) as bridge:
-                wait_for_payload(bridge, marker)
-        return payload in [message.payload for message in bridge.received]
-
-    assert stays(b"with the policy")
-    broker.shell("rabbitmqctl clear_policy bridge-keeps-all")
-    assert not stays(b"without it")
+def test_a_connected_device_loses_a_filter_at_once(site):
+    with site.broker.connect("plug", clean_session=False) as device:
+        device.subscribe("cmnd/plug/#")
+        site.device("add", "plug", "--subscribe", "")
+        with pytest.raises(OSError):  # noqa: PT011 - TLS and the socket have several errors for it
+            device.wait(lambda: False)
+    assert not site.broker.subscribes("plug", "cmnd/plug/#")
+    assert "plugqos1" not in site.workspace.execute("rabbitmq-dev", "rabbitmqctl", "list_queues")
 
 
-def test_revoking_disconnects_a_device_and_its_certificate_stays_useless_when_the_name_returns(broker):
-    stolen = broker.tls("s-1")
-    key = (broker.folder / "certificates/devices/s-1.key").read_text()
-    with closing(Connection(broker, "s-1")) as device, closing(Connection(broker, "s-11")) as other:
-        assert "no device 's-3'" in broker.shell("python devices.py revoke s-1 s-3", check=False).err
-        device.publish("devices/s-1/readings")
+def test_a_revoked_device_is_disconnected_and_its_keys_stay_useless(site):
+    elsewhere = SecuredBroker(site.workspace, "elsewhere")
+    with ThreadPoolExecutor() as pool:
+        folders = ("devices", "devices", "elsewhere")
+        list(pool.map(lambda folder: site.device("add", "stolen", "--output-folder", folder), folders))
+    stolen = site.broker.tls("stolen")
+    assert elsewhere.accepts("stolen")
 
-        broker.shell("python devices.py revoke s-1")
+    with site.broker.connect("stolen", protocol=MQTTv5) as device:
+        device.publish("devices/stolen/readings", devices.reading(1))
+        site.device("revoke", "stolen", "--yes")
+        with pytest.raises(OSError):  # noqa: PT011
+            device.publish("devices/stolen/readings", devices.reading(2))
+    assert "stolen" not in site.names()
+    site.device("add", "stolen")
 
-        with pytest.raises(ConnectionError):
-            device.publish("devices/s-1/readings")
-        other.publish("devices/s-11/readings")
-    broker.add(["s-1"])
-    with pytest.raises(ConnectionError):
-        Connection(broker, "s-1", tls=stolen)
-    publish(broker, "s-1")
-    assert (broker.folder / "certificates/devices/s-1.key").read_text() != key
+    assert site.broker.accepts("stolen")
+    assert not site.broker.accepts("stolen", tls=stolen)
+    assert not elsewhere.accepts("stolen")
 
 
-@harness.needs("mkfs.ext4", root=True)
-def test_a_power_failure_on_a_restored_broker_loses_nothing_acknowledged(
-    broker, tmp_path, record_testsuite_property
-):
-    data = broker.folder / "data"
-    fleet = Fleet(broker, ["s-1", "s-11", LONGEST_NAME])
-    broker.kill()
-    assert "Check that RabbitMQ runs" in broker.shell("python devices.py revoke s-1", check=False).err
-    broker.shell(f"python devices.py init {broker.host}")
-    shutil.rmtree(data)
-    with disks.new(tmp_path, 2000 * disks.MEGABYTE) as disk:
-        data.symlink_to(disk.mount)
-        try:
-            broker.start()
-            broker.shell("python devices.py restore")
-            fleet.publish(1000)
-            with fleet.publishing():
-                harness.wait_for(lambda: len(fleet.acknowledged) > 3200, "more readings", pause=0.001)
-                disk.lose_power()
-                broker.kill()
-            disk.detach()
-            disk.attach()
-            broker.start()
+def test_a_revocation_holds_while_kafka_is_down_and_afterwards(site):
+    site.device("add", "early", "late")
+    with site.stopped("kafka-dev"):
+        refused = site.device("revoke", "early", "--yes", check=False)
+        assert (refused.code, "again" in refused.err) == (1, True)
+        assert not site.broker.accepts("early")
+        assert site.broker.accepts("late")
+    (finding,) = site.findings()
 
-            publish(broker, "s-1", payload="{}")
-            with as_bridge(broker) as bridge:
-                bridge.wait(lambda: bridge.received and bridge.received[-1].payload == b"{}")
-        finally:
-            broker.kill()
-    kept = {json.loads(message.payload).get("timestamp") for message in bridge.received}
-    assert {number for _, number in fleet.acknowledged} - kept == set()
-    record_testsuite_property("acknowledged before the power failure", len(fleet.acknowledged))
+    site.workspace.shell(finding["cure"])
+
+    assert "early" not in site.names()
+    assert not site.broker.accepts("early")
+
+
+def test_a_revocation_that_the_broker_has_missed_is_critical_until_an_update(site):
+    with site.stopped("rabbitmq-dev"):
+        assert "device sync" in site.device("revoke", "late", "--yes", check=False).err
+    assert [finding["status"] for finding in site.findings()] == ["critical"]
+
+    assert site.workspace.change() == [("update", "mqtt-logins")]
+
+    assert not site.broker.accepts("late")
+
+
+def test_an_update_gives_devices_a_changed_pattern_and_the_broker_a_new_certificate_without_a_restart(site):
+    def served():
+        return ssl.get_server_certificate((site.broker.host, site.broker.port))
+
+    before = served()
+    started = site.workspace.container("rabbitmq-dev").attrs["State"]["StartedAt"]
+    resources = site.workspace.pulumi("stack", "export").json()["deployment"]["resources"]
+    urns = [item["urn"] for item in resources if item["urn"].endswith("rabbitmq-dev-mqtt-certificate")]
+    site.set_pattern("plant/+/{sensor_id}")
+
+    site.workspace.up("--skip-preview", "--replace", *urns)
+
+    assert site.broker.accepts("s.1", "plant/a.b/s.1")
+    assert not site.broker.accepts("s.1")
+    assert served() != before
+    assert site.workspace.container("rabbitmq-dev").attrs["State"]["StartedAt"] == started
+    site.set_pattern(devices.PATTERN)
+    site.workspace.up("--skip-preview")
+
+
+def test_a_fleet_is_added_after_a_kill_listed_and_revoked(site):
+    names = [f"meter-{number}" for number in range(FLEET)]
+    rows = ["Site;Device ID", *(f"Köln;{name}" for name in names), ";"]
+    (site.workspace.root / "fleet.csv").write_text("\r\n".join(rows), encoding="utf-16")
+    fleet = SecuredBroker(site.workspace, "fleet")
+    add = ("device", "add", "--file", "fleet.csv", "--output-folder", "fleet")
+
+    def timed(*words):
+        began = time.monotonic()
+        done = site.run(*words, check=words != ("health",))
+        print(f"{' '.join(words)}: {time.monotonic() - began:.1f} s")  # noqa: T201
+        return done
+
+    killed = site.workspace.start("messaging", *add)
+    harness.wait_for((fleet.folder / "meter-50.key").exists, "the first keys", pause=0.01)
+    harness.kill(killed)
+    key = (fleet.folder / "meter-0.key").read_text()
+    for words in (("device", "add", "one"), ("device", "list"), ("device", "revoke", "one", "--yes"), add):
+        timed(*words)
+
+    assert (fleet.folder / "meter-0.key").read_text() == key
+    assert {*names} <= {*timed("device", "list", "-o", "name").out.split()}
+    for words in (("device", "add", "one"), ("device", "revoke", "one", "--yes"), ("health",)):
+        timed(*words)
+    with ExitStack() as connections:
+        connected = {name: connections.enter_context(fleet.connect(name)) for name in names[:: FLEET // 50]}
+        timed("device", "revoke", "--file", "fleet.csv", "--yes")
+        for name, device in connected.items():
+            with pytest.raises(OSError):  # noqa: PT011
+                device.publish(f"devices/{name}/readings")
+    assert not fleet.accepts(names[-1])
+    assert site.broker.accepts("s")
+
+
+def test_devices_get_in_again_after_the_brokers_volume_was_lost(site):
+    site.workspace.container("rabbitmq-dev").remove(force=True)
+    harness.client().volumes.get(site.workspace.name("rabbitmq-dev-data")).remove()
+
+    site.workspace.up("--skip-preview", "--refresh")
+
+    assert site.broker.accepts("s.1")
+    assert not site.broker.accepts("late")
+
+
+def test_a_deleted_list_locks_nobody_out_and_is_restored(site):
+    before = site.names()
+    at = datetime.fromtimestamp(site.wait_for_point().time / 1000, UTC).isoformat()
+    site.run("tool", "kafka-topics", "--yes", "--", "--delete", "--topic", DEVICES_TOPIC)
+    assert "is missing" in site.findings()[0]["cause"]
+    site.workspace.up("--skip-preview")
+    assert "--yes" in site.device("sync", check=False).err
+    assert site.broker.accepts("s")
+
+    site.run("restore", "-t", DEVICES_TOPIC, "--at", f"@{at}", "--execute")
+
+    assert (site.names(), site.findings()) == (before, [])
+
+
+def test_a_recovery_to_an_earlier_point_has_todays_devices(site):
+    at = datetime.fromtimestamp(site.wait_for_point().time / 1000, UTC).isoformat()
+    site.device("revoke", "s-1", "--yes")
+    site.device("add", "newest")
+    site.wait_for_point()
+    before = site.names()
+    site.workspace.remove()
+    (site.workspace.root / ".pulumi").rename(site.workspace.root / "lost-state")
+
+    site.run("recover", str(site.store), "--at", f"@{at}", "--yes")
+
+    assert site.names() == before
+    assert all(map(site.broker.accepts, ("s.1", MAC, "newest")))
+    assert not any(map(site.broker.accepts, ("s-1", "late", "early")))
+    harness.wait_for(lambda: "newest" in site.sensors(), "a reading after the recovery", 120)
+    site.workspace.pulumi("preview", "--expect-no-changes")
