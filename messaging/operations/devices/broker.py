@@ -1,4 +1,4 @@
-"""Reads and changes the devices' users in RabbitMQ, with one `rabbitmqctl eval` for any number of them.
+"""Reads and changes the devices' users in RabbitMQ, with one call for any number of them.
 
 A revoked user is tagged and loses its permissions, but stays. So the broker remembers a revocation that
 Kafka has missed, and no slower command admits that user again. Deleting a user would also scan all others.
@@ -20,6 +20,8 @@ _FOLDER = "/var/lib/rabbitmq"
 _READ_SECONDS = 60
 _CHANGE_SECONDS = 1800
 _MARK = "result:"
+_CALL = 'printf "%s\\n" "$1" | erl_call -sname "$RABBITMQ_NODENAME" -R -e -fetch_stdout'
+"""Erlang's own client. `rabbitmqctl eval` would start a second Erlang, which takes seconds on a busy host."""
 
 _READ = """
 Of = fun(Rows, Keys) -> maps:from_list(
@@ -153,7 +155,7 @@ class Broker:
             try:
                 if files:
                     put_files(client, self.id, _FOLDER, files, sync=False)
-                command = ["rabbitmqctl", "eval", printed]
+                command = ["sh", "-c", _CALL, "sh", printed]
                 result = run_in(client, self.id, command, seconds=seconds, user="rabbitmq")
             except docker.errors.APIError:
                 raise BrokerError(f"{self.name} does not run. `messaging health` says why") from None

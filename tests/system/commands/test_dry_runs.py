@@ -22,6 +22,8 @@ from tests.support.restore_site import BRIDGE
 
 WITHOUT_STORE = {"backup status", "backup verify", "backup drill", "backup stranded", "recover"}
 """This platform has no continuous backup, so their JSON is an error."""
+WITHOUT_LOGINS = {"device add", "device list", "device revoke", "device sync"}
+"""Nor do its devices log in. The shard `rabbitmq` has the dry runs on a secured platform."""
 
 
 def deploy(workspace):
@@ -109,7 +111,7 @@ def test_a_reading_command_prints_json_and_changes_nothing(site, command):
     run = site.shell(f"messaging {command} {READING[command]} -o json", check=False)
 
     documents = [*map(json.loads, run.out.splitlines() if command in JSON_LINES else [run.out])]
-    assert ("error" in documents[0]) == (command in WITHOUT_STORE), run.text
+    assert ("error" in documents[0]) == (command in WITHOUT_STORE | WITHOUT_LOGINS), run.text
     assert changed(site, before) == []
 
 
@@ -172,7 +174,8 @@ def test_a_changing_command_changes_nothing_in_a_dry_run_or_when_declined(site, 
     site.shell(change.before)
     before = everything(site)
 
-    is_refused = command in {"apply", "new", "copy-policies", *WITHOUT_STORE}  # not for this checkout
+    # These are not for this checkout.
+    is_refused = command in {"apply", "new", "copy-policies", *WITHOUT_STORE, *WITHOUT_LOGINS}
     dry = site.shell(f"messaging --dry-run --yes {line}", check=not is_refused)
 
     assert change.names in json.dumps(dry.json())
