@@ -81,7 +81,8 @@ def _read(file: Path) -> list[tuple[int, NamedDevice]]:
                 raise CommandError(f"{file} has more than {names.MOST_DEVICES:,} devices. Split it")
     except (OSError, ValueError, csv.Error) as error:
         is_workbook = file.suffix.lower() in {".xlsx", ".xls", ".ods", ".numbers"} and file.exists()
-        reason = "it is a workbook: save it as CSV" if is_workbook else root_cause(error)
+        cause = root_cause(error) if isinstance(error, OSError) else error
+        reason = "it is a workbook: save it as CSV" if is_workbook else cause
         raise CommandError(f"cannot read {file}: {reason}") from None
     return devices
 
