@@ -7,6 +7,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.backup import checkpoints, contents
 from messaging.backup.log.reader import watermarks
+from messaging.conventions.naming import DEVICES_TOPIC
 from messaging.errors import MessagingError
 
 PARTS = ("topics", "quotas", "schemas", "records", "offsets")
@@ -18,7 +19,8 @@ def choice(chosen: Collection[str]) -> dict[str, str]:
     names: dict[str, str] = {}
     for text in chosen:
         saved, colon, new = text.partition(":")
-        if colon and (not _NAME.fullmatch(new) or new.startswith(contents.OF_SERVICES)):
+        is_taken = new.startswith(contents.OF_SERVICES) and not new.startswith(f"{DEVICES_TOPIC}-")
+        if colon and (not _NAME.fullmatch(new) or is_taken):
             raise MessagingError(
                 f"-t {text}: the new name must have up to 249 letters, digits, . _ and -, and not be one of "
                 f"a service's own topics. Write it as -t {saved}:{saved}-restored"
