@@ -18,7 +18,41 @@ padding() ->
     Message = #mqtt_msg{retain = false, qos = 0, topic = Topic, dup = false, payload = <<>>, props = #{}},
     mc:init(mc_mqtt, Message, #{x => <<>>, rk => [mqtt_to_amqp(Topic)]}).
 
+-in(rabbit_mqtt_packet).
+
+%% RabbitMQ 4.0 copies an unfinished packet for each piece that arrives: 16 MiB would take 400 of memory.
+parse_packet(Piece, Fixed, Length, Version) when byte_size(Piece) < Length ->
+    collected([Piece], Length - byte_size(Piece), fun(All) -> parse_packet(All, Fixed, Length, Version) end);
+%% 6 is PUBREL, which RabbitMQ does not know.
+parse_packet(<<Id:16, Rest/binary>>, #mqtt_packet_fixed{type = 6} = Fixed, 2, Version) when Version < 5 ->
+    {ok, #mqtt_packet{fixed = Fixed, variable = Id}, Rest, Version};
+parse_packet(Bytes, Fixed, Length, Version) ->
+    original_parse_packet(Bytes, Fixed, Length, Version).
+
+collected(Pieces, Missing, Parse) when Missing =< 0 ->
+    Parse(iolist_to_binary(lists:reverse(Pieces)));
+collected(Pieces, Missing, Parse) ->
+    {more, fun(Piece) -> collected([Piece | Pieces], Missing - byte_size(Piece), Parse) end}.
+
 -in(rabbit_mqtt_processor).
+
+%% Before MQTT 5, RabbitMQ takes QoS 2 as QoS 1 and answers with PUBACK, so a strict client would send the
+%% message for ever. Here it gets PUBREC for its PUBLISH (3), and PUBCOMP for its PUBREL (6).
+process_packet(#mqtt_packet{fixed = #mqtt_packet_fixed{type = 3, qos = Qos}, variable = Head} = Packet, State) ->
+    Key = {wants_pubrec, Head#mqtt_packet_publish.packet_id},
+    case Qos of 2 -> put(Key, true); _ -> erase(Key) end,
+    original_process_packet(Packet, State);
+process_packet(#mqtt_packet{fixed = #mqtt_packet_fixed{type = 6}, variable = Id}, State) ->
+    (State#state.cfg#cfg.send_fun)(<<16#70, 2, Id:16>>),
+    {ok, State};
+process_packet(Packet, State) ->
+    original_process_packet(Packet, State).
+
+send_puback(Id, Reason, State) ->
+    case erase({wants_pubrec, Id}) of
+        true -> (State#state.cfg#cfg.send_fun)(<<16#50, 2, Id:16>>);
+        undefined -> original_send_puback(Id, Reason, State)
+    end.
 
 %% Only a certificate logs in. Many devices send some user name or password, too, which counts for nothing.
 creds(User, _Password, none) ->

@@ -46,7 +46,6 @@ nav:
       - The command line: docs/cli.md
       - Devices and MQTT: docs/mqtt.md
       - What devices send: docs/device-payloads.md
-      - RabbitMQ for devices: examples/devices/README.md
       - Typed handles: docs/typed-handles.md
       - Getting data out: docs/data-out.md
       - Your own Pulumi program: docs/components.md

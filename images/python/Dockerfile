@@ -6,8 +6,7 @@ RUN python3 -m compileall -q -j 0 /opt/console
 
 FROM ${PARENT}
 RUN groupadd --gid 1000 appuser \
- && useradd --uid 1000 --gid 1000 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin appuser \
- && install -d -o appuser -g appuser /mosquitto/data
+ && useradd --uid 1000 --gid 1000 --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin appuser
 COPY --from=assembled /opt/console/ /opt/console/
 ENV PYTHONPATH=/opt/console \
     PYTHONUNBUFFERED=1 \

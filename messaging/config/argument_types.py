@@ -306,9 +306,9 @@ class MqttArgs(TypedDict, total=False):
     url: Input[str] | None
     """Your MQTT broker, as the containers reach it."""
     client_id: str | None
-    """The name of the bridge's session there."""
+    """The name of the bridge's session at `mqtt.url`."""
     session_expiry: str | None
-    """How long the broker must keep that session without the bridge."""
+    """How long that broker must keep that session without the bridge."""
     memory: str | None
     """Memory limit of the stack's RabbitMQ."""
     user: str | None

@@ -299,9 +299,9 @@ KEYS = (  # a table is easier to read than five lines for each key
     Key("mqtt.url",
         text("an address", rf"mqtts?://{_MACHINE}(:{_PORT})?/?", example="mqtts://mqtt.example.org"),
         "your MQTT broker, as the containers reach it", follows="a RabbitMQ of the stack"),
-    Key("mqtt.clientId", text("an id", r"[!-~]{1,128}"), "the name of the bridge's session there",
+    Key("mqtt.clientId", text("an id", r"[!-~]{1,128}"), "the name of the bridge's session at `mqtt.url`",
         follows="project, stack and container"),
-    Key("mqtt.sessionExpiry", RETENTION, "how long the broker must keep that session without the bridge",
+    Key("mqtt.sessionExpiry", RETENTION, "how long that broker must keep that session without the bridge",
         "forever"),
     Key("mqtt.memory", size(512), "memory limit of the stack's RabbitMQ", "1g"),
     Key("mqtt.user", text("a name"), "the user who logs in there"),
@@ -340,5 +340,6 @@ SECTIONS = frozenset(key.path.partition(".")[0] for key in KEYS if "." in key.pa
 """The keys at the top whose values are mappings."""
 
 
-TREE = rules.nested(KEYS)
+_NO_MOSQUITTO = "is gone: the stack's MQTT broker is RabbitMQ. Remove it; images.rabbitmq names that image"
+TREE = rules.nested(KEYS, retired={"images": {MOSQUITTO: _NO_MOSQUITTO}})
 """The keys as nested sections."""

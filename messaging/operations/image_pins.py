@@ -32,4 +32,7 @@ def write(stack: StackFiles) -> bool:
     values = [f"--plaintext=images.{key}={value}" for key, value in changes(stack).items()]
     if values:
         pulumi_cli.ask("config", "set-all", "--path", *values, "--stack", stack.name)
-    return bool(values)
+    # Earlier releases pinned this image, too, and the stack now refuses its key.
+    if has_mosquitto := keys.MOSQUITTO in stack.section("images"):
+        pulumi_cli.ask("config", "rm", "--path", f"images.{keys.MOSQUITTO}", "--stack", stack.name)
+    return bool(values) or has_mosquitto

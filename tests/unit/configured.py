@@ -25,6 +25,7 @@ images:
   schemaRegistry: site/registry:3.3.3-abc
   console: site/console:0.1.0-abc
   monitoring: site/monitoring:trixie-abc
+  mosquitto: site/rabbitmq:4.0-abc
 """
 
 

@@ -44,7 +44,7 @@ from tests.unit.test_type_tokens import PROVIDERS
 
 RELEASED = ROOT / "tests" / "data" / "released"
 QUEUE = "sensor-data.dlq.processing_error"
-ALL_IMAGES = IMAGES | PRODUCTION_IMAGES | {"mosquitto": "i/services:1"}
+ALL_IMAGES = IMAGES | PRODUCTION_IMAGES | {"rabbitmq": "i/rabbitmq:1"}
 METERS = {"stream": "meters", "queue": "meters.dlq.validation_error", "limit": 1048588}
 
 

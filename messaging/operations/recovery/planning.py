@@ -183,11 +183,5 @@ def _precautions(stack: Stack, *, has_users: bool) -> Iterator[str]:
         yield "applications are refused until all messages are back. Restart them afterwards"
     else:
         yield "keep all applications stopped: without logins, nothing keeps them from writing too early"
-    mqtt = stack.section("mqtt")
-    if mqtt.get("enabled") and not mqtt.get("url"):
-        yield (
-            "keep devices away until the restore begins: a new Mosquitto drops their messages until the "
-            "bridge has subscribed"
-        )
     if '"dataFolder"' in json.dumps(stack.config, default=str):
         yield "if the update finds data in a dataFolder, keep it: it is newer than the backup"

@@ -106,14 +106,18 @@ def test_a_device_gets_in_with_any_user_name_and_client_id(broker, version, logi
         assert device.receive().topic == "u/1"
 
 
-def test_qos_2_is_taken_as_qos_1_before_mqtt_5_and_refused_with_it(broker):
+def test_qos_2_gets_its_handshake_before_mqtt_5_and_is_refused_with_it(broker):
+    log = []
     with broker.client(version=paho.MQTTv311) as device:
+        device.paho.on_log = lambda _client, _data, _level, line: log.append(line.split()[:2])
         device.publish("q/3", qos=2)
+        device.publish("q/1")
+    assert [packet for verb, packet in log if verb == "Received"] == ["PUBREC", "PUBCOMP", "PUBACK"]
     with broker.client() as device:
         sent = device.paho.publish("q/5", b"1", qos=2)
         device.answers.get(timeout=lone_rabbitmq.SECONDS)
         assert not sent.is_published()
-    assert topics(queued(broker)) == ["q/3"]
+    assert topics(queued(broker)) == ["q/3", "q/1"]
 
 
 def test_qos_0_and_expired_messages_wait_for_the_bridge_and_its_acknowledgement(broker):

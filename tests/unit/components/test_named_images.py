@@ -41,8 +41,7 @@ def test_only_the_projects_image_of_another_release_gets_a_warning(
 def warning_for(load, built_tag, *, are_arguments=False):
     named = {
         "console": "iot-platform/console:0.1.0-55c266b3c8ed",
-        "services": "iot-platform/services:0.1.0-55c266b3c8ed",
-        "mosquitto": f"mirror.example.org:5000/services:0.1.0-55c266b3c8ed@sha256:{'a' * 64}",
+        "services": f"mirror.example.org:5000/services:0.1.0-55c266b3c8ed@sha256:{'a' * 64}",
     }
     site = f"images: {{console: 'iot-platform/console:{built_tag}'}}"
     settings = load(site, images=named, ui={"product": "console"}, mqtt={"enabled": True})
@@ -56,8 +55,7 @@ def test_the_warning_has_a_command_for_each_outdated_image(load):
     assert f"push iot-platform/console:{tag} as mirror.example.org:5000/services:{tag}." in text
     assert [line.removeprefix("  pulumi config set --stack prod --path ") for line in commands] == [
         f"messaging:images.console iot-platform/console:{tag}",
-        f"messaging:images.services iot-platform/services:{tag}",
-        f"messaging:images.mosquitto mirror.example.org:5000/services:{tag}",
+        f"messaging:images.services mirror.example.org:5000/services:{tag}",
     ]
 
 

@@ -27,15 +27,9 @@ def test_a_profile_with_users_needs_no_override(load, profile):
     assert load(**EVERYWHERE, security={"profile": profile}).host.bind_address != "127.0.0.1"
 
 
-@pytest.mark.parametrize(
-    "values",
-    [
-        EVERYWHERE | {"security": SCRAM, "mqtt": {"enabled": True}},
-        ON_ONE_HOST | {"kafka": {"brokers": "kafka.example.org:9092"}, "ui": {"product": "kafka-ui"}},
-    ],
-    ids=["Mosquitto", "beside an existing cluster"],
-)
-def test_services_that_have_no_users_need_the_override(load, values):
+def test_services_beside_an_existing_cluster_need_the_override(load):
+    values = ON_ONE_HOST | {"kafka": {"brokers": "kafka.example.org:9092"}, "ui": {"product": "kafka-ui"}}
+
     assert "no login on the network" in refusal(load, **values)
     assert load(**values, overrides=TRUSTED_NETWORK)
 

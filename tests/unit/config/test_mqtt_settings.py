@@ -1,4 +1,4 @@
-"""The section ``mqtt``: when the bridge and Mosquitto run, and which settings are refused."""
+"""The section ``mqtt``: when the bridge and RabbitMQ run, and which settings are refused."""
 
 import json
 
@@ -12,17 +12,23 @@ OPEN = {"listeners": '{"bindAddress": "0.0.0.0", "advertisedHost": "kafka.exampl
 URL = "mqtts://mqtt.example.org"
 
 
-def test_bridge_and_mosquitto_run_only_if_configured(load):
+def test_bridge_and_rabbitmq_run_only_if_configured(load):
     assert load(environment="prod").mqtt is None
     assert load(environment="dev", mqtt=json.dumps({"url": URL, "enabled": False})).mqtt is None
-    assert load(environment="dev", mqtt=json.dumps({"url": URL})).images.mosquitto == ""
-    assert load(environment="prod", mqtt='{"enabled": true}').images.mosquitto
+    assert load(environment="dev", mqtt=json.dumps({"url": URL})).images.rabbitmq == ""
+    assert load(environment="prod", mqtt='{"enabled": true}').images.rabbitmq
 
 
 @pytest.mark.parametrize(
     ("mqtt", "more", "expected"),
     [
         ({"enabled": True}, OPEN, "anonymous broker"),
+        (
+            {"enabled": True},
+            OPEN | {"security": {"profile": "mtls", "transition": "switch"}},
+            "anonymous broker",
+        ),
+        ({"enabled": True}, {"images": {"mosquitto": "i/mosquitto:2"}}, "mosquitto.*images.rabbitmq"),
         ({"url": URL}, {}, "needs a login"),
         ({"url": URL, "user": "bridge"}, {}, "mqttPassword"),
         ({"url": URL, "memory": "2g"}, {}, "mqtt.memory"),
@@ -34,6 +40,10 @@ def test_bridge_and_mosquitto_run_only_if_configured(load):
 def test_unsafe_or_inconsistent_mqtt_settings_are_refused_in_production(load, mqtt, more, expected):
     with pytest.raises(SettingsError, match=expected):
         load(environment="prod", mqtt=json.dumps(mqtt), **more)
+
+
+def test_production_publishes_a_broker_with_logins_on_the_network(load):
+    assert load(environment="prod", mqtt={"enabled": True}, security={"profile": "mtls"}, **OPEN).mqtt
 
 
 def test_only_a_stack_with_a_bridge_has_its_alerts_and_metrics(load):

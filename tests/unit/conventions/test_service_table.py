@@ -196,17 +196,17 @@ def test_a_new_entry_is_declared_exported_and_scraped_with_all_others(monkeypatc
     assert "connect:9404" in str(containers[f"prometheus{kafka.settings.deployment.suffix}"]["uploads"])
 
 
-def test_production_protects_mosquittos_volume_and_each_other_that_its_policy_demands(engine, load):
+def test_production_protects_rabbitmqs_volume_and_each_other_that_its_policy_demands(engine, load):
     declare(engine, load(**ALL_ON))
 
     volumes = {volume.inputs["name"]: volume for volume in engine.of_type("volume:Volume")}
-    assert volumes["mosquitto-data"].options.get("protect")
+    assert volumes["rabbitmq-data"].options.get("protect")
     for name, volume in volumes.items():
         assert volume.options.get("protect") or volume.parent_type in _REBUILT, name
 
 
 def test_a_stream_that_a_program_declares_later_reaches_a_services_settings_and_acls(engine):
-    images = dict.fromkeys(("kafka", "schema_registry", "console", "services", "mosquitto"), "i/any:1")
+    images = dict.fromkeys(("kafka", "schema_registry", "console", "services", "rabbitmq"), "i/any:1")
 
     def program():
         arguments = {"environment": "dev", "images": images | {"source": "local"}, "mqtt": {"enabled": True}}
