@@ -25,6 +25,8 @@ DATA = "/var/lib/rabbitmq"
 _FILES = "/etc/messaging"
 _SCRIPTS = ("rabbitmq.sh", "rabbitmq_amend.escript", "rabbitmq_amendments.erl")
 _READY = "/var/log/rabbitmq/ready"
+_LOG_BYTES = 32_000_000
+"""The size of the write-ahead log, which is also held in memory. The default is 512 MiB."""
 _WEEK_MS = 7 * 86_400_000
 COMMAND = ("sh", f"{_FILES}/rabbitmq.sh", _READY)
 ENVIRONMENT = {
@@ -39,6 +41,8 @@ ENVIRONMENT = {
     "RABBITMQ_CTL_ERL_ARGS": "-kernel inet_dist_use_interface {127,0,0,1}",
     # By default each scheduler is bound to one processor, which Kafka's nodes may keep busy.
     "RABBITMQ_SCHEDULER_BIND_TYPE": "u",
+    # Later versions read this instead of `raft.wal_max_size_bytes`, and 4.0 refuses its key in the file.
+    "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": f"-rabbit quorum_wal_max_size_bytes {_LOG_BYTES}",
     # A dump would hold messages and keys, and fill the volume.
     "ERL_CRASH_DUMP_SECONDS": "0",
 }
@@ -135,8 +139,7 @@ mqtt.tcp_listen_options.backlog = 4096
 total_memory_available_override_value = {memory_mib * 2**20}
 vm_memory_high_watermark.relative = 0.6
 disk_free_limit.absolute = 256MiB
-# The write-ahead log is also held in memory; the default is 512 MB.
-raft.wal_max_size_bytes = 32000000
+raft.wal_max_size_bytes = {_LOG_BYTES}
 
 log.console = true
 log.console.use_colors = off
