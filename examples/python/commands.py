@@ -10,6 +10,7 @@ import logging
 import re
 import time
 from functools import partial
+from pathlib import Path
 
 from paho.mqtt.client import Client, MQTTv5
 from paho.mqtt.enums import CallbackAPIVersion
@@ -48,13 +49,20 @@ def forward(mqtt: Client, answers: dict, message: Message) -> None:
 def main() -> None:
     """Forwards until it is told to stop."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--mqtt", default="localhost:1883", metavar="HOST[:PORT]")
-    host, _, port = parser.parse_args().mqtt.partition(":")
+    parser.add_argument("--mqtt", default="localhost", metavar="HOST[:PORT]")
+    parser.add_argument(
+        "--certificate", type=Path, metavar="NAME.pem", help="log in as this device of `messaging device add`"
+    )
+    arguments = parser.parse_args()
+    host, _, port = arguments.mqtt.partition(":")
+    certificate = arguments.certificate
     logging.basicConfig(level=logging.WARNING, format="%(message)s")
     answers: dict = {}
-    mqtt = Client(CallbackAPIVersion.VERSION2, protocol=MQTTv5)
+    mqtt = Client(CallbackAPIVersion.VERSION2, certificate.stem if certificate else "", protocol=MQTTv5)
+    if certificate:
+        mqtt.tls_set(certificate.with_name("authority.pem"), certificate, certificate.with_suffix(".key"))
     mqtt.on_publish = lambda _client, _data, number, reason, _properties: answers.update({number: reason})
-    mqtt.connect_async(host, int(port or 1883))
+    mqtt.connect_async(host, int(port or (8883 if certificate else 1883)))
     mqtt.loop_start()
     Consumer("device-commands", "command-sender", partial(forward, mqtt, answers)).run()
 

@@ -1,12 +1,13 @@
-"""Devices with certificates, which remember what the broker has acknowledged to them."""
+"""Devices that remember what the broker has acknowledged to them."""
 
 import itertools
+import socket
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
 
-from paho.mqtt.client import Client, MQTTv311
+from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
 
 from tests.support.devices import reading
@@ -17,21 +18,23 @@ TOPIC = "devices/{name}/readings"
 class Connection:
     """One MQTT connection. Its calls raise an OSError once the broker has refused or closed it."""
 
-    def __init__(self, broker, client_id, *, tls=None, login=None, protocol=MQTTv311, **options):
+    def __init__(self, broker, client_id, *, tls=None, login=None, will=(), connect=(), **options):
+        """`will` has the arguments of paho's `will_set`, `connect` those of its `connect`."""
         # The callbacks must not refer to self: in a cycle, the client's sockets may be collected unclosed.
         self.received = received = []
         self._answers = answers = {}
-        self.client = Client(
-            CallbackAPIVersion.VERSION2, client_id, protocol=protocol, reconnect_on_failure=False, **options
-        )
-        self.client.tls_set_context(tls or broker.tls(client_id))
+        self.client = Client(CallbackAPIVersion.VERSION2, client_id, reconnect_on_failure=False, **options)
+        if context := tls or broker.tls(client_id):
+            self.client.tls_set_context(context)
+        if will:
+            self.client.will_set(*will)
         self.client.max_inflight_messages = 0
         if login:
             self.client.username_pw_set(*login)
         self.client.on_message = lambda _client, _data, message: received.append(message)
         self.client.on_publish = lambda _client, _data, mid, code, _: answers.update({mid: code})
         self.client.on_subscribe = lambda _client, _data, mid, codes, _: answers.update({mid: codes[0]})
-        self.client.connect(broker.host, broker.port)
+        self.client.connect(broker.host, broker.port, **dict(connect))
         self.wait(self.client.is_connected)
 
     def wait(self, condition):
@@ -46,11 +49,16 @@ class Connection:
         if (code := self._answers.pop(mid)).is_failure:
             raise ConnectionError(code)
 
-    def publish(self, topic, payload="", qos=1):
-        self.wait_for_answer(self.client.publish(topic, payload, qos).mid)
+    def publish(self, topic, payload="", qos=1, **options):
+        self.wait_for_answer(self.client.publish(topic, payload, qos, **options).mid)
 
-    def subscribe(self, topic):
-        self.wait_for_answer(self.client.subscribe(topic, 1)[1])
+    def subscribe(self, topic, qos=1):
+        self.wait_for_answer(self.client.subscribe(topic, qos)[1])
+
+    def vanish(self):
+        """Ends the connection without a word, so that the broker publishes the will."""
+        self.client.socket().shutdown(socket.SHUT_RDWR)
+        self.client.loop(0)
 
     def close(self):
         self.client.disconnect()

@@ -1,46 +1,54 @@
-"""Devices, the RabbitMQ of examples/devices, and a development platform that has it as its `mqtt.url`."""
+"""In production with logins, no message is lost that the stack's MQTT broker has acknowledged to a device.
 
-import json
-import shutil
-from collections import Counter
-from contextlib import closing, contextmanager
+Takes root, for a disk that can lose its power.
+"""
+
+import os
+from collections import defaultdict
+from contextlib import ExitStack, closing, contextmanager
 
 import pytest
-import yaml
-from confluent_kafka.admin import AdminClient, NewTopic
 
-from messaging.streams import mqtt_losses
-from tests.support import deleted_topics, devices, harness, manual, rabbitmq
+from tests.support import cluster, devices, disks, harness, manual
 from tests.support.fleet import Connection, Fleet
+from tests.support.stack_broker import READ_ACCESS, Arrivals, StackBroker
 
-pytestmark = rabbitmq.installed
-BRIDGE = "mqtt-bridge-dev"
-REGISTRY = "schema-registry-dev"
-NAMES = [f"d-{number}" for number in range(20)]
-FOREVER = 2**32 - 1
+pytestmark = harness.needs("mkfs.ext4", "losetup", root=True)
+STREAM = "sensor-data"
+NAMES = [f"d-{number}" for number in range(18)] + ["d", "d.1"]
 WINDOW = 1000
+"""Messages that can be on their way to the bridge, and so can arrive twice after a kill."""
+DISK_BYTES = 8 * 1024**3
+
+
+def set_pattern(workspace, pattern):
+    entry = {"mqtt": {"topic": pattern}} | READ_ACCESS
+    manual.edit(workspace.root / "schemas/streams.yaml", {"streams": {STREAM: entry}})
+    workspace.up("--skip-preview", timeout=cluster.UP_SECONDS)
 
 
 @pytest.fixture(scope="module")
-def broker(tmp_path_factory):
-    with rabbitmq.running(tmp_path_factory.mktemp("rabbitmq")) as broker:
-        broker.shell(*broker.readme(2))
-        broker.add(NAMES, "--publish '+/{name}/+'")
+def disk(tmp_path_factory):
+    with disks.new(tmp_path_factory.mktemp("disk"), DISK_BYTES) as disk:
+        yield disk
+
+
+@pytest.fixture(scope="module")
+def broker(tmp_path_factory, disk):  # noqa: ARG001 - the disk must outlast the containers
+    with cluster.make(tmp_path_factory.mktemp("rabbitmq"), lean=True) as workspace:
+        workspace.change_settings("security", {"profile": "tls+scram"})
+        workspace.change_settings("mqtt", {"enabled": True})
+        set_pattern(workspace, devices.PATTERN)
+        broker = StackBroker(workspace, has_logins=True)
+        broker.add(*NAMES)
+        broker.wait_for_bridge()
         yield broker
 
 
-@pytest.fixture(scope="module")
-def stack(broker):
-    with devices.platform(broker.folder.parent) as workspace:
-        broker.connect(workspace)
-        harness.wait_for(lambda: count(workspace, "written") == 1, "the README's reading")
-        yield workspace
-
-
 @pytest.fixture
-def reader(stack):
-    with closing(devices.Reader(stack)) as reader:
-        yield reader
+def arrivals(broker):
+    with closing(Arrivals(broker, STREAM)) as arrivals:
+        yield arrivals
 
 
 @pytest.fixture
@@ -48,226 +56,139 @@ def fleet(broker):
     return Fleet(broker, NAMES)
 
 
-def status(stack):
-    code = "import urllib.request as r; print(r.urlopen('http://127.0.0.1:8080/status').read().decode())"
-    return json.loads(stack.execute(BRIDGE, "python3", "-c", code))
+def wait_for_more(measure, more):
+    goal = measure() + more
+    harness.wait_for(lambda: measure() >= goal, f"{more} more readings", 300, pause=0.05)
 
 
-def count(stack, outcome, stream="sensor-data"):
-    return devices.metrics(stack)[f'messages_total{{outcome="{outcome}",stream="{stream}"}}']
-
-
-def health(stack):
-    return stack.command("messaging", "health", check=False).text
-
-
-def wait_for(condition, what):
-    harness.wait_for(condition, what, 180, pause=1)
-
-
-def arrivals(fleet, reader, broker):
-    """How often each reading is in Kafka, once all acknowledged ones are there and the queue is empty."""
+def assert_all_arrive(fleet, arrivals):
+    """Waits for each acknowledged reading, checks each device's order, and returns the number of repeats."""
 
     def read():
-        reader.has(0)
-        return Counter((name, number) for name, numbers in reader.numbers.items() for number in numbers)
+        return [(value["sensor_id"], value["timestamp"]) for value in arrivals.values(STREAM)]
 
     def has_all():
-        missing = len(set(fleet.acknowledged) - read().keys())
-        assert not missing, f"{missing} of {len(fleet.acknowledged)} are missing"
-        return True
+        missing = len(set(fleet.acknowledged) - set(read()))
+        assert not missing, f"{missing} of {len(fleet.acknowledged)} acknowledged readings are missing"
+        return len(read()) == arrivals.count()
 
-    wait_for(has_all, "the arrival of all acknowledged readings")
-    wait_for(lambda: broker.queued() == 0, "an empty queue")
-    wait_for(lambda: read().total() == reader.written(), "the end of the stream")
-    return read()
-
-
-def assert_no_loss_is_reported(stack):
-    seen = status(stack)
-    assert (seen["losses"], seen["sessionSeconds"]) == ([], {"asked": FOREVER, "granted": FOREVER})
+    harness.wait_for(has_all, "the arrival of all acknowledged readings", 180, pause=1)
+    readings = read()
+    numbers = defaultdict(list)
+    for name, number in dict.fromkeys(readings):
+        numbers[name].append(number)
+    assert numbers == {name: sorted(numbers[name]) for name in NAMES}
+    return len(readings) - len(set(readings))
 
 
 @contextmanager
-def registry_away(stack):
-    stack.container(REGISTRY).kill()
-    try:
+def kafka_down(broker):
+    containers = [broker.workspace.container(name) for name in cluster.BROKERS]
+    with ExitStack() as stack:
+        for container in containers:
+            container.kill()
+            stack.callback(container.start)
         yield
-    finally:
-        stack.container(REGISTRY).start()
-        wait_for(lambda: stack.container(REGISTRY).health == "healthy", "the registry's return")
 
 
-def deploy_pattern(stack, pattern):
-    manual.edit(
-        stack.root / "schemas/streams.yaml", {"streams": {"sensor-data": {"mqtt": {"topic": pattern}}}}
-    )
-    stack.up("--skip-preview")
+def kill_and_start(*containers):
+    for container in containers:
+        container.kill()
+    for container in containers:
+        container.start()
 
 
-def subscriptions(broker):
-    bindings = broker.rows("list_bindings source_name destination_name routing_key")
-    own = ("amq.topic", rabbitmq.QUEUE)
-    return [row["routing_key"] for row in bindings if (row["source_name"], row["destination_name"]) == own]
+def move_to_empty_volume(broker, disk):
+    """Replaces the broker's volume by an empty one on the disk, and repairs the stack."""
+    (mount,) = (mount for mount in broker.container.attrs["Mounts"] if mount["Name"].endswith("-data"))
+    owner = os.stat(mount["Source"])  # noqa: PTH116
+    folder = disk.mount / "data"
+    folder.mkdir()
+    os.chown(folder, owner.st_uid, owner.st_gid)
+    os.sync()
+    volume = harness.client().volumes.get(mount["Name"])
+    broker.container.remove(force=True, v=True)
+    volume.remove()
+    bound = {"type": "none", "o": "bind", "device": str(folder)}
+    harness.client().volumes.create(volume.name, driver_opts=bound, labels=volume.attrs["Labels"])
+    broker.messaging("repair", timeout=cluster.UP_SECONDS)
 
 
-def test_following_the_readme_brings_a_reading_from_before_the_bridge_into_the_stream(stack, broker):
-    assert "s-1" in stack.shell("messaging topic consume sensor-data").out
-    assert [row["prefetch_count"] for row in broker.rows("list_consumers")] == [WINDOW]
-    assert_no_loss_is_reported(stack)
-    stack.shell("messaging health")
-
-
-def test_an_allowed_topic_without_a_stream_is_counted(stack, fleet):
-    fleet.publish(1, "devices/{name}/other")
-
-    wait_for(lambda: count(stack, "unrouted", "") == len(NAMES), "the count")
-
-
-def test_kills_of_broker_and_bridge_with_the_registry_away_lose_nothing_acknowledged(
-    stack, broker, fleet, reader, record_testsuite_property
-):
-    def wait_for_more(measure, more):
-        goal = measure() + more
-        harness.wait_for(lambda: measure() >= goal, f"{more} more readings", 180, pause=0.01)
-
-    bridge = stack.container(BRIDGE)
+def fail_power_under_traffic(broker, disk, fleet):
+    """Cuts the power while acknowledged readings are nowhere but in the broker."""
+    broker.bridge.stop()
     with fleet.publishing():
-        wait_for_more(reader.written, 1000)
-        broker.kill()
-        broker.start()
-        wait_for_more(reader.written, 1000)
-        with registry_away(stack):
-            bridge.kill()
-            bridge.start()
-            wait_for(lambda: status(stack)["waiting"][0]["messages"] == WINDOW, "a full window")
-            wait_for_more(lambda: len(fleet.acknowledged), 1000)
-            broker.kill()
-            bridge.kill()
-            at_risk = len(fleet.acknowledged) - reader.written()
-            bridge.start()
-            broker.start()
-            wait_for_more(lambda: len(fleet.acknowledged), 1000)
-        wait_for_more(reader.written, 1000)
-        bridge.kill()
-        broker.kill()
-        broker.start()
-        bridge.start()
+        wait_for_more(lambda: len(fleet.acknowledged), 3000)
+        disk.lose_power()
+        broker.container.kill()
+        disk.regain_power()
+        broker.container.start()
+        broker.bridge.start()
         wait_for_more(lambda: len(fleet.acknowledged), 500)
 
-    seen = arrivals(fleet, reader, broker)
-    assert at_risk >= 1000, "the kills came too late to prove anything"
-    for numbers in reader.numbers.values():
-        assert list(dict.fromkeys(numbers)) == sorted(set(numbers))
-    assert_no_loss_is_reported(stack)
-    record_testsuite_property("acknowledged", len(fleet.acknowledged))
-    record_testsuite_property("repeats", seen.total() - len(seen))
 
-
-def test_a_start_without_the_registry_under_the_default_delivery_limit_drops_nothing(
-    stack, broker, fleet, reader
-):
-    stack.container(BRIDGE).stop()
-    broker.shell("rabbitmqctl clear_policy bridge-keeps-all")
-    fleet.publish(60)
-
-    with registry_away(stack):
-        stack.container(BRIDGE).start()
-        wait_for(lambda: "registry" in status(stack)["problem"].lower(), "the fault in the status")
-        # Longer than 20 reconnections would take, and than the broker waits for a ping.
-        harness.wait_for(lambda: status(stack)["waiting"][0]["seconds"] > 100, "a long wait", 180, pause=5)
-        assert status(stack)["connected"]
-
-    assert arrivals(fleet, reader, broker) == Counter(fleet.acknowledged)
-    assert devices.metrics(stack)["repeats_total"] == 0
-    broker.shell('rabbitmqctl import_definitions "$PWD/definitions.json"')
-
-
-@pytest.mark.parametrize("has_all_topics", [True, False], ids=["example", "only-subscriptions"])
-def test_a_widened_and_then_moved_pattern_neither_doubles_nor_drops(
-    stack, broker, fleet, reader, has_all_topics
-):
-    if not has_all_topics:  # the example's binding would hide a gap between subscriptions
-        bindings = 'rabbit_binding:list_for_source({resource, <<"/">>, exchange, <<"amq.fanout">>})'
-        broker.shell(f"""rabbitmqctl eval '[B] = {bindings}, ok = rabbit_binding:remove(B, <<"test">>).'""")
-    stack.container(BRIDGE).stop()
-    fleet.publish(150)
+def test_kills_of_broker_and_bridge_lose_nothing(broker, fleet, arrivals, record_testsuite_property):
+    losses = broker.bridge_status()["losses"]
     with fleet.publishing():
-        deploy_pattern(stack, "devices/{sensor_id}/+")
-        wait_for(lambda: "devices.*.*" in subscriptions(broker), "the wider subscription")
-        before = len(fleet.acknowledged)
-        wait_for(lambda: len(fleet.acknowledged) > before + 200, "readings for both subscriptions")
-    wait_for(lambda: subscriptions(broker) == ["devices.*.*"], "the end of the narrow subscription")
+        for victims in ([broker.container], [broker.bridge], [broker.bridge, broker.container]):
+            wait_for_more(arrivals.count, 1500)
+            kill_and_start(*victims)
+            wait_for_more(lambda: len(fleet.acknowledged), 500)
 
-    stack.container(BRIDGE).stop()
-    fleet.publish(150, "devices/{name}/other")
-    deploy_pattern(stack, "plant/{sensor_id}/readings")
-    wait_for(lambda: subscriptions(broker) == ["plant.*.readings"], "the moved subscription")
-    fleet.publish(10, "plant/{name}/readings")
-
-    assert arrivals(fleet, reader, broker) == Counter(fleet.acknowledged)
-    assert_no_loss_is_reported(stack)
-    deploy_pattern(stack, devices.PATTERN)
-    wait_for(lambda: subscriptions(broker) == ["devices.*.readings"], "the first subscription")
-    broker.shell("python devices.py restore")
+    repeats = assert_all_arrive(fleet, arrivals)
+    assert repeats <= 3 * WINDOW
+    assert broker.bridge_status()["losses"] == losses
+    record_testsuite_property("kills: acknowledged, repeats", (len(fleet.acknowledged), repeats))
 
 
-def test_a_blocked_stream_and_those_behind_it_keep_their_messages_through_a_kill(
-    stack, broker, fleet, reader
+def test_a_backlog_outlasts_kills_while_kafka_is_down(broker, fleet, arrivals, record_testsuite_property):
+    losses = broker.bridge_status()["losses"]
+    with kafka_down(broker):
+        fleet.publish(1000)
+        with fleet.publishing():
+            wait_for_more(lambda: len(fleet.acknowledged), 500)
+            kill_and_start(broker.bridge, broker.container)
+            wait_for_more(lambda: len(fleet.acknowledged), 500)
+    cluster.wait_until_healthy(broker.workspace, 300)
+
+    repeats = assert_all_arrive(fleet, arrivals)
+    assert broker.bridge_status()["losses"] == losses
+    record_testsuite_property("backlog: acknowledged, repeats", (len(fleet.acknowledged), repeats))
+
+
+def test_a_pattern_that_is_widened_and_moved_neither_doubles_nor_drops(broker, fleet, arrivals):
+    started = broker.container.attrs["State"]["StartedAt"]
+    with fleet.publishing():
+        wait_for_more(arrivals.count, 200)
+        set_pattern(broker.workspace, "devices/{sensor_id}/+")
+        wait_for_more(arrivals.count, 200)
+    broker.bridge.stop()
+    fleet.publish(100, "devices/{name}/other")
+    try:
+        set_pattern(broker.workspace, "plant/{sensor_id}/readings")
+        fleet.publish(10, "plant/{name}/readings")
+        with pytest.raises(ConnectionError):
+            fleet.publish(1)
+
+        assert assert_all_arrive(fleet, arrivals) == 0
+        assert broker.container.attrs["State"]["StartedAt"] == started
+    finally:
+        set_pattern(broker.workspace, devices.PATTERN)
+
+
+def test_a_new_volume_gets_the_devices_back_and_a_power_failure_then_loses_nothing(
+    broker, disk, fleet, arrivals, record_testsuite_property
 ):
-    file = stack.root / "schemas/streams.yaml"
-    manual.edit(file, {"streams": {"spare": yaml.safe_load(file.read_text())["streams"]["sensor-data"]}})
-    manual.edit(file, {"streams": {"spare": {"mqtt": {"topic": "spare/{sensor_id}/readings"}}}})
-    stack.command("messaging", "schema", "record")
-    stack.up("--skip-preview")
-    admin = AdminClient({"bootstrap.servers": f"localhost:{stack.port(9092)}", "log_level": 0})
-    stack.container(BRIDGE).stop()
-    admin.delete_topics(["spare"])["spare"].result(60)
-    deleted_topics.wait_until_gone(stack.port(9092), "spare")
-    Fleet(broker, NAMES).publish(5, "spare/{name}/readings")
-    fleet.publish(150)
+    move_to_empty_volume(broker, disk)
+    fleet.publish(1)
+    assert_all_arrive(fleet, arrivals)
+    broker.add("stolen")
+    stolen = broker.tls("stolen")
+    broker.messaging("device", "revoke", "stolen", "--yes")
 
-    stack.container(BRIDGE).start()
-    wait_for(lambda: reader.written() == WINDOW - 100, "one window of the other stream's readings")
-    wait_for(lambda: status(stack)["blockedBy"] == "spare", "the name of the stream at fault")
-    stack.container(BRIDGE).kill()
-    admin.create_topics([NewTopic("spare", 3)])["spare"].result(60)
-    stack.container(BRIDGE).start()
+    fail_power_under_traffic(broker, disk, fleet)
 
-    assert arrivals(fleet, reader, broker).total() == len(fleet.acknowledged) + WINDOW - 100
-    assert count(stack, "written", "spare") == 100
-
-
-def test_a_session_under_the_default_expiry_is_reported_as_shorter(stack, broker):
-    file = broker.folder / "rabbitmq.conf"
-    example = file.read_text()
-    broker.kill()
-    file.write_text(example.replace("mqtt.max_session_expiry", "# "))
-    broker.start()
-    file.write_text(example)
-
-    wait_for(lambda: status(stack)["sessionSeconds"] == {"asked": FOREVER, "granted": 86400}, "the report")
-    assert status(stack)["losses"] == []
-    assert "session" in health(stack)
-
-
-def test_a_lost_disk_is_reported_and_admits_no_device_until_the_restore(stack, broker, fleet, reader):
-    broker.shell("python devices.py revoke s-2")
-    broker.kill()
-    shutil.rmtree(broker.folder / "data")
-    broker.start()
-
-    wait_for(lambda: status(stack)["losses"], "the report")
-    (loss,) = status(stack)["losses"]
-    assert loss["cause"] == mqtt_losses.SESSION_LOST
-    assert "session" in health(stack)
-    with pytest.raises(ConnectionError):
-        Connection(broker, NAMES[0])
-
-    broker.shell("python devices.py restore")
-    fleet.publish(5)
-
-    assert arrivals(fleet, reader, broker) == Counter(fleet.acknowledged)
-    assert status(stack)["losses"] == [loss]
-    assert broker.rows("list_queues type policy") == [{"type": "quorum", "policy": "bridge-keeps-all"}]
-    assert "s-2" not in json.dumps(broker.rows("list_users"))
+    repeats = assert_all_arrive(fleet, arrivals)
+    with pytest.raises(OSError, match=r"closed|SSL|reset"):
+        Connection(broker, "stolen", tls=stolen)
+    record_testsuite_property("power failure: acknowledged, repeats", (len(fleet.acknowledged), repeats))
