@@ -112,7 +112,7 @@ CHIRPSTACK = Firmware(
     name="chirpstack",
     client_id="5d1c0f7a9b3e2468",
     options={"protocol": MQTTv5, "connect": {"clean_start": False}},
-    subscriptions=("application/+/device/+/command/+",),
+    subscriptions=("application/+/device/+/command/+", "eu868/gateway/+/event/+"),
     messages=(
         ("application/7/device/00aa00bb00cc00dd/event/join", '{"devAddr": "01020304"}', 0, False),
         (*PUBLISHED["uplinks"], 0, False),
