@@ -114,7 +114,9 @@ class Arrivals:
 
     def values(self, stream):
         values = self._values[stream]
-        values += [self._codec.value(stream, record.value()) for record in self.records(stream)[len(values) :]]
+        values += [
+            self._codec.value(stream, record.value()) for record in self.records(stream)[len(values) :]
+        ]
         return values
 
     def close(self):

@@ -19,7 +19,7 @@ ON_A_RUNNING_PLATFORM = {
     "table": "--rounds 1 --keys 100",
 }
 ON_THEIR_OWN_DEVELOPMENT_PLATFORM = {
-    "bridge": "--rounds 1 --each 1",
+    "bridge": "--rounds 1 --backlog 500 --devices 20 --each 1",
     "clients": "--rounds 1 --records 1000 --seconds 1",
     "command_line": "--rounds 1 --records 1000 --starts 1",
     "continuous_backup": "--records 1000 --seconds 1 --topics 1",

@@ -34,7 +34,7 @@ def disk(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def broker(tmp_path_factory, disk):  # noqa: ARG001 - the disk must outlast the containers
+def broker(tmp_path_factory, disk):  # the disk must outlast the containers
     with cluster.make(tmp_path_factory.mktemp("rabbitmq"), lean=True) as workspace:
         workspace.change_settings("security", {"profile": "tls+scram"})
         workspace.change_settings("mqtt", {"enabled": True})
