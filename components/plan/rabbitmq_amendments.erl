@@ -34,7 +34,43 @@ collected(Pieces, Missing, Parse) when Missing =< 0 ->
 collected(Pieces, Missing, Parse) ->
     {more, fun(Piece) -> collected([Piece | Pieces], Missing - byte_size(Piece), Parse) end}.
 
+-in(rabbit_mqtt_retained_msg_store_dets).
+
+%% RabbitMQ finds no retained message for a filter with + or #. This sorted index of topics does, and reads
+%% only those that begin like the filter.
+open_table(Folder, VHost) ->
+    ets:whereis(retained_topics) =:= undefined andalso ets:new(retained_topics, [ordered_set, named_table]),
+    Opened = original_open_table(Folder, VHost),
+    [dets:foldl(fun(#retained_message{topic = Topic}, _) -> index(Topic) end, true, Table)
+     || {ok, Table} <- [Opened]],
+    Opened.
+
+insert(Topic, Message, Store) ->
+    index(Topic),
+    original_insert(Topic, Message, Store).
+
+delete(Topic, Store) ->
+    ets:delete(retained_topics, levels(Topic)),
+    original_delete(Topic, Store).
+
+topics(Filter) ->
+    Pattern = lists:foldr(fun(<<"#">>, _) -> '_'; (<<"+">>, Rest) -> ['_' | Rest]; (Level, Rest) -> [Level | Rest] end,
+                          [], levels(Filter)),
+    ets:select(retained_topics, [{{Pattern, '$1'}, [], ['$1']}]).
+
+index(Topic) -> ets:insert(retained_topics, {levels(Topic), binary:copy(Topic)}).
+
+levels(Topic) -> [binary:copy(Level) || Level <- binary:split(Topic, <<"/">>, [global])].
+
 -in(rabbit_mqtt_processor).
+
+%% The bridge has got each retained message when it was published.
+send_retained_messages(_Subscriptions, #state{cfg = #cfg{client_id = <<"bridge">>}} = State) ->
+    State;
+send_retained_messages(Subscriptions, State) ->
+    original_send_retained_messages(
+        [{Topic, Qos} || {Filter, Qos} <- Subscriptions, Topic <- rabbit_mqtt_retained_msg_store_dets:topics(Filter)],
+        State).
 
 %% Before MQTT 5, RabbitMQ takes QoS 2 as QoS 1 and answers with PUBACK, so a strict client would send the
 %% message for ever. Here it gets PUBREC for its PUBLISH (3), and PUBCOMP for its PUBREL (6).

@@ -77,6 +77,30 @@ def test_a_subscriber_gets_only_what_its_filter_matches(broker, topic_filter, ma
         assert topics(subscriber.until("last")) == matching
 
 
+def test_a_filter_gets_the_retained_messages_that_it_matches_and_the_bridge_none(broker):
+    with broker.client() as device:
+        for topic in ("w", "w/a.1", "w/a/1", "w/b/1", "w/cleared", "ww/a"):
+            device.publish(topic, retain=True)
+        device.publish("w/cleared", b"", retain=True)
+    queued(broker)
+
+    for topic_filter, matching in {
+        "w/#": ["w", "w/a/1", "w/a.1", "w/b/1"],
+        "w/+": ["w/a.1"],
+        "+/+/1": ["w/a/1", "w/b/1"],
+    }.items():
+        with broker.client() as device:
+            device.subscribe("last")
+            device.subscribe(topic_filter)
+            device.publish("last")
+            assert [topic for topic in topics(device.until("last")) if topic[0] == "w"] == matching
+    queued(broker)
+    with broker.bridge() as bridge, broker.client() as device:
+        bridge.subscribe("w/#")
+        device.publish("last")
+        assert bridge.until("last") == []
+
+
 def test_retained_messages_with_a_dot_and_with_a_slash_stay_apart(broker):
     with broker.client() as device:
         for topic in ("r/lamp.1", "r/lamp/1"):
