@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pulumi
 
-from messaging.components import device_logins
+from messaging.components import device_logins, mosquitto_upgrade
 from messaging.components.access import Users
 from messaging.components.backup import Backup, Secret
 from messaging.components.bridge import Bridge
@@ -57,6 +57,7 @@ def declare_services(base: Foundation) -> None:
     """Declares each planned service, except those that the platform declares with its cluster."""
     for warning in pages.refused_by_browsers(base.plan.pages, base.plan.settings):
         pulumi.log.warn(warning)
+    mosquitto_upgrade.prepare(base.plan, base.hosts, base.registries or [base.kafka_ready])
     declared: dict[str, pulumi.Resource | None] = {}
     for role in base.plan.services:
         if role in _DECLARED_WITH_CLUSTER:

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from tests.runner import needs, versions
-from tests.support import harness, package
+from tests.support import harness, package, site_images
 from tests.support.harness import Workspace
 
 OWN_ENGINE, PULUMI_CLI = "392a704", "6fd6768"
@@ -20,6 +20,8 @@ WITHOUT_STACK_TRANSFORM = "135d6895"
 """The last release that gave spare names to requests before the engine saw them."""
 WITH_STANDALONE = "0f50dc49"
 """The last release with the component ``Standalone``."""
+WITH_MOSQUITTO = "703b7794"
+"""The last release whose MQTT broker is Mosquitto."""
 COMMITS = versions.released()
 """The last commit of each earlier version."""
 *_, LAST_RELEASE = COMMITS.values()
@@ -64,6 +66,13 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
     (folder / ".site.yaml").write_text(yaml.safe_dump(site))
     variables = today.environment | {"PULUMI_BACKEND_URL": today.root.as_uri()}
     return replace(today, root=folder, environment=variables)
+
+
+def use_own_services(release: Workspace) -> None:
+    """Gives a release its own image of the services, which it would otherwise share with today's source."""
+    if site_images.are_built():
+        python = release.root / ".venv/bin/python"
+        subprocess.run([python, "-m", "images", "build", "console"], cwd=release.root, check=True)
 
 
 def assert_restarted_once(workspace: Workspace, before: Mapping[str, str]) -> None:
