@@ -41,3 +41,14 @@ class SecuredBroker:
             except OSError:
                 return False
         return True
+
+
+def publish_as_gateway(workspace, topic_filter, messages):
+    """Publishes as a device that may use all topics of a filter. The first call adds that device."""
+    broker = SecuredBroker(workspace)
+    if not (broker.folder / "gateway.key").exists():
+        add = ("device", "add", "gateway", "--publish", topic_filter, "--stack", workspace.stack)
+        workspace.command("messaging", *add)
+    with broker.connect("gateway") as gateway:
+        for message in messages:
+            gateway.publish(*message)

@@ -68,11 +68,14 @@ def install(release: str, folder: Path, today: Workspace) -> Workspace:
     return replace(today, root=folder, environment=variables)
 
 
-def use_own_services(release: Workspace) -> None:
-    """Gives a release its own image of the services, which it would otherwise share with today's source."""
+def give_mosquitto(release: Workspace) -> None:
+    """Gives a release the last built image of the services that has Mosquitto, in place of today's."""
     if site_images.are_built():
-        python = release.root / ".venv/bin/python"
-        subprocess.run([python, "-m", "images", "build", "console"], cwd=release.root, check=True)
+        source = release.root.with_name("with-mosquitto")
+        extract(WITH_MOSQUITTO, source)
+        shutil.copy(release.root / ".site.yaml", source)
+        subprocess.run([sys.executable, "-m", "images", "build", "console"], cwd=source, check=True)
+        shutil.copy(source / ".site.yaml", release.root)
 
 
 def assert_restarted_once(workspace: Workspace, before: Mapping[str, str]) -> None:

@@ -17,6 +17,7 @@ from paho.mqtt.publish import multiple
 from messaging.devices import rabbit_rules
 from messaging.security import certificates
 from tests.support import devices, foreign_cluster, harness, manual, mosquitto
+from tests.support.device_logins import publish_as_gateway
 from tests.support.devices import Reader, metrics, publish, reading, readings
 from tests.support.relay import Relay
 
@@ -295,7 +296,7 @@ def test_a_secured_program_fills_a_protobuf_stream(tmp_path):
         workspace.up()
         devices.wait_until_connected(workspace)
 
-        publish(workspace.port(1883), [("m/7", '{"meterId": 8, "kwh": 1.5}'), ("m/seven", "{}")])
+        publish_as_gateway(workspace, "m/+", [("m/7", '{"meterId": 8, "kwh": 1.5}'), ("m/seven", "{}")])
 
         harness.wait_for(lambda: records(workspace, "meters.dlq.validation_error"), "the dead letter")
         (record,) = records(workspace, "meters")

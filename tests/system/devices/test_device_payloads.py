@@ -8,6 +8,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.support import device_payloads, devices, harness, manual
+from tests.support.device_logins import publish_as_gateway
 from tests.support.device_payloads import avro
 from tests.unit.streams.catalogues import ENTRY
 
@@ -175,7 +176,8 @@ class TestProgram:
 
         deploy("")
         devices.wait_until_connected(project)
-        publish(project, "meters", [("m/a", b"\x10\x05"), ("m/b", b"\x10\x06\x18\x07")], rejected=1)
+        publish_as_gateway(project, "m/+", [("m/a", b"\x10\x05"), ("m/b", b"\x10\x06\x18\x07")])
+        harness.wait_for(lambda: records(project, "meters.dlq.validation_error"), "the dead letter", 120)
         deploy("int32 volts = 3;")
 
         assert replay(project, "meters") == {"goes": 1}

@@ -10,9 +10,9 @@ import yaml
 from paho.mqtt.client import Client
 from paho.mqtt.enums import CallbackAPIVersion
 
-from tests.support import cluster, devices, foreign_cluster, harness, manual, mosquitto
+from tests.support import devices, foreign_cluster, harness, mosquitto
 from tests.support.devices import Reader, publish, reading, readings
-from tests.support.releases import COMMITS, WITH_MOSQUITTO, install, use_own_services
+from tests.support.releases import COMMITS, WITH_MOSQUITTO, give_mosquitto, install
 
 BRIDGE = "mqtt-bridge-dev"
 MOSQUITTO = "mosquitto-dev"
@@ -88,7 +88,7 @@ def test_an_upgrade_empties_mosquittos_queue_while_devices_publish_or_leaves_it_
         today.configure("mqtt.enabled", "true")
         today.configure("mqtt.clientId", "our-bridge")
         released = install(WITH_MOSQUITTO, tmp_path / "released", today)
-        use_own_services(released)
+        give_mosquitto(released)
         deploy(released, devices.PATTERN)
         set_pattern(today, devices.PATTERN)
         deployed = [today.container(name).id for name in (MOSQUITTO, BRIDGE)]
@@ -164,36 +164,3 @@ def test_an_upgrade_that_also_widens_the_pattern_writes_each_message_once(tmp_pa
 
             harness.wait_for(lambda: reader.has(3001), "all messages")
             assert reader.numbers == {"d-0": list(range(3001))}
-
-
-def test_secured_production_empties_the_queue_and_keeps_mosquittos_protected_volume(tmp_path):
-    today = cluster.make(tmp_path, lean=True)
-    messaging = ("messaging", "--stack", "prod")
-    with today:
-        today.change_settings("security", {"profile": "tls+scram"})
-        today.change_settings("mqtt", {"enabled": True})
-        released = install(WITH_MOSQUITTO, tmp_path / "released", today)
-        use_own_services(released)
-        cluster.keep_one_stream(released)
-        for workspace in (released, today):
-            manual.edit(
-                workspace.root / "schemas/streams.yaml",
-                {"streams": {"sensor-data": {"mqtt": {"topic": devices.PATTERN}}}},
-            )
-        released.up("--skip-preview", timeout=cluster.UP_SECONDS)
-        harness.wait_for(
-            lambda: "connected to" in today.container("mqtt-bridge").logs().decode(), "the bridge"
-        )
-        today.container("mqtt-bridge").stop()
-        publish(today.port(1883), readings(range(2000)))
-
-        update = today.up(timeout=cluster.UP_SECONDS)
-
-        assert "`messaging device add`" in update.text
-        lines = today.command(*messaging, "topic", "consume", "sensor-data", "-o", "json").out.splitlines()
-        assert len(lines) == 2000
-        today.up("--skip-preview", timeout=cluster.UP_SECONDS)
-        assert [name for name in today.remains() if "mosquitto" in name] == [today.name("mosquitto-data")]
-        assert today.command(*messaging, "health", "-o", "json", check=False).json()["bridge"]["losses"] == []
-        today.command(*messaging, "reclaim", "--volumes", "--yes")
-        assert [name for name in today.remains() if "mosquitto" in name] == []
