@@ -1948,7 +1948,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 210334e90e900e05
+  built-from: b16e2c0e07f46ae3
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual --web.listen-address=:9090 --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''

@@ -1853,7 +1853,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: dfb637478d5f9a78
+  built-from: 86e471aa53c51bf3
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual --web.listen-address=:6666
   image: i/monitoring:1
   ports: ''
