@@ -17,6 +17,7 @@ from messaging.config.settings import Settings
 from messaging.conventions import ports
 from messaging.conventions.naming import MQTT
 from messaging.devices import rabbit_rules
+from messaging.security import own_users
 from messaging.security.credentials import FOLDER
 from messaging.streams.devices.route import LARGEST_PACKET
 from messaging.streams.model import StreamEntry
@@ -70,7 +71,7 @@ def service(settings: Settings, cluster: Topology, _streams: Iterable[StreamEntr
         open_files=settings.deployment.open_files,
         data_volume=f"{name}-data",
         data_folder=DATA,
-        user=MQTT if settings.security.is_on else "",
+        user=own_users.MQTT_BROKER if settings.security.is_on else "",
     )
     return ServicePlan(containers=(container,), metrics={MQTT: (f"{name}:{ports.MQTT_METRICS}",)})
 

@@ -340,6 +340,10 @@ SECTIONS = frozenset(key.path.partition(".")[0] for key in KEYS if "." in key.pa
 """The keys at the top whose values are mappings."""
 
 
-_NO_MOSQUITTO = "is gone: the stack's MQTT broker is RabbitMQ. Remove it; images.rabbitmq names that image"
-TREE = rules.nested(KEYS, retired={"images": {MOSQUITTO: _NO_MOSQUITTO}})
+RETIRED: dict[tuple[str, ...], str] = {
+    ("images", MOSQUITTO): "is gone: the MQTT broker is RabbitMQ. Remove it; images.rabbitmq names that image"
+}
+"""Keys of earlier releases, with advice."""
+
+TREE = rules.nested(KEYS)
 """The keys as nested sections."""

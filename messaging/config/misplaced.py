@@ -227,7 +227,10 @@ class _Sorter:
                 self._section(entry, rule.keys, (*at, name))
 
     def _take_out(self, values: dict[str, Any], at: _Path, name: str) -> None:
-        if places := self._find(at, name, values[name]):
+        if advice := keys.RETIRED.get((*at, name)):
+            del values[name]
+            self.faults.append(Fault((*at, name), advice))
+        elif places := self._find(at, name, values[name]):
             self._refuse((*at, name), values.pop(name), places, "is not known")
 
     def _find(self, at: _Path, name: str, value: object) -> list[_Path]:

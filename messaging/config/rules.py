@@ -258,13 +258,8 @@ TRUTH = scalar(
 SECRET = ValueRule("a secret", lambda fields, key, _: fields.secret(key), {"type": "string"})
 
 
-def section(
-    *keys: Key, elsewhere: Mapping[str, str] | None = None, retired: Mapping[str, str] | None = None
-) -> ValueRule:
-    """A mapping of known keys.
-
-    `elsewhere` has the right key for names that people look for here, and `retired` advice for earlier keys.
-    """
+def section(*keys: Key, elsewhere: Mapping[str, str] | None = None) -> ValueRule:
+    """A mapping of known keys. `elsewhere` has the right key for names that people look for here."""
 
     def read_section(fields: Fields, key: str, _: Any) -> dict[str, Any]:
         if isinstance(given := fields.given(key), str | int | float):
@@ -274,8 +269,6 @@ def section(
         below = fields.section(key)
         for name, right in (elsewhere or {}).items():
             below.refuse(name, f"cannot be set here. Use the key {right} instead")
-        for name, advice in (retired or {}).items():
-            below.refuse(name, advice)
         return read(below, keys)
 
     return ValueRule(
@@ -320,14 +313,13 @@ def mapping_of(rule: ValueRule, names: str = r"(?s).+", allowed: str = "name") -
     return ValueRule(kind, read_all, schema, rule.keys, is_named=True, tidy=tidy)
 
 
-def nested(keys: Iterable[Key], retired: Mapping[str, Mapping[str, str]] | None = None) -> tuple[Key, ...]:
-    """Turn a table of dotted paths into nested sections. `retired` is by section, as for :func:`section`."""
+def nested(keys: Iterable[Key]) -> tuple[Key, ...]:
+    """Turn a table of dotted paths into nested sections."""
     tree = []
     for head, group in itertools.groupby(keys, lambda key: key.path.partition(".")[0]):
         below = [replace(key, path=key.path.partition(".")[2]) for key in group]
         inner = nested(below) if below[0].path else ()
-        is_mapping = inner and inner[0].path == "N"
-        rule = mapping_of(inner[0].rule) if is_mapping else section(*inner, retired=(retired or {}).get(head))
+        rule = mapping_of(inner[0].rule) if inner and inner[0].path == "N" else section(*inner)
         tree.append(Key(head, rule, "") if inner else replace(below[0], path=head))
     return tuple(tree)
 

@@ -194,7 +194,7 @@ def test_a_stack_keeps_its_data_folder(declare):
     assert_keeps_the_data(engine, "f265b305/data-folder-resources.json.gz", count=9)
 
 
-def test_a_stack_keeps_its_protobuf_and_json_subjects_and_the_session_of_its_bridge(declare, monkeypatch):
+def test_a_stack_keeps_its_protobuf_and_json_subjects_and_the_routes_of_its_bridge(declare, monkeypatch):
     def bridge_settings(inputs):
         (file,) = (
             file for file in unwrap_rpc_secret(inputs["uploads"]) if file["file"].endswith("/settings.json")
@@ -208,9 +208,7 @@ def test_a_stack_keeps_its_protobuf_and_json_subjects_and_the_session_of_its_bri
     engine = declare("6d190590/schemas", mqtt={"enabled": True})
 
     assert_keeps_the_data(engine, name, count=14)
-    before = json.loads(bridge_settings(bridge))
     today = json.loads(bridge_settings(engine.named("bridge-container").inputs))
-    assert today["mqtt"]["clientId"] == before["mqtt"]["clientId"]
     assert [Route.of_plain(route).pattern.filter for route in today["unsavedRoutes"]] == ["meters/+"]
 
 

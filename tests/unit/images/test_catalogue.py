@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 REGISTRY = {"kafka", "schema-registry"}
 OWN = {"console", "services"}
-ALL = {"base", "java", "haproxy", "python", "monitoring"} | REGISTRY | OWN
+ALL = {"base", "java", "haproxy", "python", "monitoring", "rabbitmq"} | REGISTRY | OWN
 IMPORTS: dict[bytes, list[str]] = {}
 
 
