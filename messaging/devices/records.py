@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field, fields
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Self
+from typing import Any, Self
 
 from messaging.conventions.naming import DEVICES_TOPIC
 from messaging.devices import names, topic_filters
@@ -92,7 +92,7 @@ def _parse(key: str, value: bytes) -> DeviceLogin:
     try:
         stored = json.loads(value)
         members = {member.name: stored[member.name] for member in fields(DeviceLogin)}
-        filters = {action: tuple(members[action]) for action in ("publish", "subscribe")}
+        filters: dict[str, Any] = {action: tuple(members[action]) for action in ("publish", "subscribe")}
         entry = DeviceLogin(**members | filters)
         is_valid = (
             key == _LOGIN + entry.login

@@ -62,7 +62,8 @@ class Signer:
 
     def __init__(self, authority: Pair, ends: dt.datetime) -> None:
         self._issuer = x509.load_pem_x509_certificate(authority.certificate.encode()).subject
-        self._key: Any = serialization.load_pem_private_key(authority.key.encode(), None)
+        key: Any = serialization.load_pem_private_key(authority.key.encode(), None)
+        self._key: ec.EllipticCurvePrivateKey = key
         self._identifier = x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
         self._period = dt.datetime.now(dt.UTC) - _SKEW, ends
 

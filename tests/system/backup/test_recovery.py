@@ -11,11 +11,14 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.support import backends, cluster, devices, harness
+from tests.support import backends, cluster, harness
+from tests.support.device_logins import SecuredBroker
 from tests.support.recovery_site import STREAM, Application, Site, bucket, killed_at
 
 pytestmark = [backends.NEEDS_S3, pytest.mark.timeout(2400)]
 STACK = os.environ.get("MESSAGING_TEST_STACK", "prod")
+DEVICES = [f"device-{number}" for number in range(100)]
+"""All get their certificates before the first loss."""
 
 
 class Scene:
@@ -31,9 +34,9 @@ class Scene:
     def work(self):
         """Waits until devices and all applications have got on."""
         harness.wait_for(self.site.is_bridge_connected, "the bridge's subscription", 180, pause=2)
-        names = [f"device-{len(self.published) + number}" for number in range(20)]
-        readings = [(f"devices/{name}/readings", devices.reading(1)) for name in names]
-        devices.publish(self.site.workspace.port(1883), readings)
+        names = DEVICES[len(self.published) :][:20]
+        assert names
+        assert all(map(SecuredBroker(self.site.workspace).accepts, names))
         self.published |= dict.fromkeys(names, time.time())
         for application in self.applications:
             application.wait_until_working()
@@ -69,6 +72,7 @@ def scene(tmp_path_factory):
         site = Site(tmp_path_factory.mktemp("recovery"), STACK, s3)
         running.callback(site.workspace.remove)
         site.workspace.up("--skip-preview", timeout=cluster.UP_SECONDS)
+        site.run("device", "add", *DEVICES)
         applications = [
             running.enter_context(
                 Application(

@@ -83,7 +83,7 @@ def site(tmp_path_factory):
         workspace.change_settings("mqtt", {"enabled": True})
         workspace.change_settings("security", {"profile": "tls+scram"})
         workspace.change_settings("backup", {"to": str(store), "every": "5s"})
-        workspace.change_settings("ui", {"enabled": False})
+        workspace.change_settings("monitoring", {"enabled": False})
         workspace.up("--skip-preview")
         site.device("add", "s", "s.1", "s-1", "s/1", MAC, LONG)
         yield site
