@@ -73,7 +73,7 @@ Disconnect = fun Again(Unwanted, Tries) ->
     Pids = [Pid || Connection <- Open, Pid <- tuple_to_list(Connection), is_pid(Pid), is_process_alive(Pid)],
     if Pids =:= [] -> ok;
        Tries =:= 0 -> [exit(Pid, kill) || Pid <- Pids];
-       true -> rabbit_connection_tracking:close_connections(Open, "its login has changed"),
+       true -> rabbit_connection_tracking:close_connections(Open, "its login has changed", 0),
                timer:sleep(200), Again(Unwanted, Tries - 1)
     end
 end,
