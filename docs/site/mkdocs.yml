@@ -45,6 +45,7 @@ nav:
       - Applications: docs/clients.md
       - The command line: docs/cli.md
       - Devices and MQTT: docs/mqtt.md
+      - Device logins: docs/devices.md
       - What devices send: docs/device-payloads.md
       - Typed handles: docs/typed-handles.md
       - Getting data out: docs/data-out.md
