@@ -23,6 +23,11 @@ _MARK = "result:"
 _CALL = 'printf "%s\\n" "$1" | erl_call -sname "$RABBITMQ_NODENAME" -R -e -fetch_stdout'
 """Erlang's own client. `rabbitmqctl eval` would start a second Erlang, which takes seconds on a busy host."""
 
+# Since RabbitMQ 4.4, tags are binaries instead of atoms.
+_SHARED = """
+IsRevoked = fun(All) -> lists:member(<<"revoked">>, lists:map(fun rabbit_data_coercion:to_binary/1, All)) end,
+"""
+
 _READ = """
 Of = fun(Rows, Keys) -> maps:from_list(
     [{proplists:get_value(user, Row), [proplists:get_value(Key, Row) || Key <- Keys]} || Row <- Rows]) end,
@@ -32,7 +37,7 @@ Digest = fun(User) when is_map_key(User, Resources) ->
                  Texts = maps:get(User, Resources) ++ maps:get(User, Topics, []),
                  binary:encode_hex(binary:part(crypto:hash(sha256, lists:join(10, Texts)), 0, 8));
             (_) -> <<>> end,
-maps:from_list([{User, [lists:member(revoked, Tags), Digest(User)]}
+maps:from_list([{User, [IsRevoked(Tags), Digest(User)]}
     || {User, [Tags]} <- maps:to_list(Of(rabbit_auth_backend_internal:list_users(), [tags]))])
 """
 
@@ -55,7 +60,7 @@ Admit = fun([User, Configure, Write, Read, Publish, Subscribe]) ->
         {ok, Known} -> internal_user:get_tags(Known);
         {error, not_found} -> Create(User, []), []
     end,
-    lists:member(revoked, Tags) orelse begin
+    IsRevoked(Tags) orelse begin
         ok = Users:set_topic_permissions(User, Host, <<"amq.topic">>, Publish, Subscribe, By),
         ok = Users:set_permissions(User, Host, Configure, Write, Read, By)
     end
@@ -150,7 +155,7 @@ class Broker:
         """Runs Erlang expressions in the broker, and returns their value as JSON."""
         import docker  # loads slowly
 
-        printed = f'io:put_chars(["{_MARK}", rabbit_json:encode(begin {code} end), 10]).'
+        printed = f'io:put_chars(["{_MARK}", rabbit_json:encode(begin {_SHARED}{code} end), 10]).'
         with connected(self.docker_host) as client:
             try:
                 if files:
