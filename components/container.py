@@ -234,5 +234,5 @@ class RetainedVolume(pulumi.ComponentResource):
     `messaging reclaim --volumes` removes it. A protected volume would keep the node where it is.
     """
 
-    def __init__(self, name: str, parent: pulumi.Resource) -> None:
+    def __init__(self, name: str, parent: pulumi.Resource | None) -> None:
         super().__init__(tokens.RETAINED_VOLUME, name, None, pulumi.ResourceOptions(parent=parent))
