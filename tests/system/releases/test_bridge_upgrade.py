@@ -96,7 +96,9 @@ def test_an_upgrade_empties_mosquittos_queue_while_devices_publish_or_leaves_it_
         with closing(Reader(today)) as reader:
             with publishing(port) as acknowledged:
                 assert f"replaces Mosquitto ({today.name(MOSQUITTO)})" in today.pulumi("preview").text
-                assert today.up("--skip-preview", "--target", "**::bridge-container", check=False).code
+                for part in ("--target=**::bridge-container", "--exclude=**::mqtt-rabbitmq-dev"):
+                    partial = today.up("--skip-preview", part, check=False)
+                    assert partial.code, partial.text
 
                 today.command("messaging", "hold", "sensor-data")
                 refused = today.up("--skip-preview", "--continue-on-error", check=False)
