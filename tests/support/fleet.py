@@ -2,6 +2,7 @@
 
 import itertools
 import socket
+import ssl
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -15,6 +16,17 @@ from tests.support.devices import reading
 TOPIC = "devices/{name}/readings"
 
 
+class _ClosingSocket(ssl.SSLSocket):
+    """paho-mqtt leaves its socket open if the handshake fails, as it does while a container starts."""
+
+    def do_handshake(self, *options):
+        try:
+            super().do_handshake(*options)
+        except OSError:
+            self.close()
+            raise
+
+
 class Connection:
     """One MQTT connection. Its calls raise an OSError once the broker has refused or closed it."""
 
@@ -25,6 +37,7 @@ class Connection:
         self._answers = answers = {}
         self.client = Client(CallbackAPIVersion.VERSION2, client_id, reconnect_on_failure=False, **options)
         if context := tls or broker.tls(client_id):
+            context.sslsocket_class = _ClosingSocket
             self.client.tls_set_context(context)
         if will:
             self.client.will_set(*will)

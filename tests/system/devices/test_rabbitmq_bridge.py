@@ -149,7 +149,7 @@ def test_a_backlog_outlasts_kills_while_kafka_is_down(broker, fleet, arrivals, r
             wait_for_more(lambda: len(fleet.acknowledged), 500)
             kill_and_start(broker.bridge, broker.container)
             wait_for_more(lambda: len(fleet.acknowledged), 500)
-    cluster.wait_until_healthy(broker.workspace, 300)
+    harness.wait_for(arrivals.count, "Kafka's return", 600, pause=1)
 
     repeats = assert_all_arrive(fleet, arrivals)
     assert broker.bridge_status()["losses"] == losses
@@ -157,6 +157,7 @@ def test_a_backlog_outlasts_kills_while_kafka_is_down(broker, fleet, arrivals, r
 
 
 def test_a_pattern_that_is_widened_and_moved_neither_doubles_nor_drops(broker, fleet, arrivals):
+    cluster.wait_until_healthy(broker.workspace, 300)
     started = broker.container.attrs["State"]["StartedAt"]
     with fleet.publishing():
         wait_for_more(arrivals.count, 200)
