@@ -97,8 +97,8 @@ def test_an_upgrade_empties_mosquittos_queue_while_devices_publish_or_leaves_it_
             with publishing(port) as acknowledged:
                 assert f"replaces Mosquitto ({today.name(MOSQUITTO)})" in today.pulumi("preview").text
                 for part in ("--target=**::bridge-container", "--exclude=**::mqtt-rabbitmq-dev"):
-                    partial = today.up("--skip-preview", part, check=False)
-                    assert partial.code, partial.text
+                    today.up("--skip-preview", part, check=False)
+                    assert [today.container(name).id for name in (MOSQUITTO, BRIDGE)] == deployed, part
 
                 today.command("messaging", "hold", "sensor-data")
                 refused = today.up("--skip-preview", "--continue-on-error", check=False)
