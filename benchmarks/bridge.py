@@ -29,6 +29,7 @@ from rich.console import Console
 from benchmarks.crowd import Crowd
 from benchmarks.figures import Figures
 from messaging.components.plan import service_settings
+from messaging.conventions import ports
 from tests.runner import needs
 from tests.support import devices, foreign_cluster, harness, manual, mosquitto
 from tests.support.harness import Workspace
@@ -171,11 +172,17 @@ def measure_fleet(platform: Workspace, arguments: argparse.Namespace) -> Figures
     _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(most_files, len(names) + 1024), most_files))
     messages = len(names) * arguments.each
-    with closing(Crowd(broker.port, names, broker.tls)) as crowd:
-        crowd.connect()
+    with closing(Crowd(names, broker.tls)) as crowd:
+
+        def connect() -> None:
+            # Docker's proxy for the loopback address does not survive so many connections.
+            (network,) = broker.container.attrs["NetworkSettings"]["Networks"].values()
+            crowd.connect(network["IPAddress"], ports.MQTT_TLS)
+
+        connect()
         for _ in range(arguments.rounds):
             broker.container.restart(timeout=120)
-            figures.time("from the broker's start until all are connected, seconds", crowd.connect)
+            figures.time("from the broker's start until all are connected, seconds", connect)
             figures.note("broker's memory then, MiB", _memory_mib(broker.container, "VmRSS"))
             broker.wait_for_bridge()
             with closing(Arrivals(broker, "sensor-data")) as arrivals:

@@ -2,7 +2,6 @@
 
 import asyncio
 import random
-import socket
 import ssl
 import struct
 from collections.abc import Callable, Sequence
@@ -20,14 +19,15 @@ _RETRY_SECONDS = (1, 10)
 class Crowd:
     """Devices that each have their own connection, and wait for a reading's acknowledgement."""
 
-    def __init__(self, port: int, names: Sequence[str], tls: Callable[[str], ssl.SSLContext | None]) -> None:
-        self._port = port
+    def __init__(self, names: Sequence[str], tls: Callable[[str], ssl.SSLContext]) -> None:
+        self._address = ("", 0)
         self._contexts = {name: tls(name) for name in names}
         self._connections: dict[str, tuple[asyncio.StreamReader, asyncio.StreamWriter]] = {}
         self._runner = asyncio.Runner()
 
-    def connect(self) -> None:
+    def connect(self, host: str, port: int) -> None:
         """Connects all devices at once. One that fails tries again after a few seconds, as firmware does."""
+        self._address = (host, port)
         self._runner.run(self._for_all(self._connect))
 
     def publish(self, each: int) -> None:
@@ -52,7 +52,7 @@ class Crowd:
             with suppress(OSError, EOFError):
                 async with asyncio.timeout(_CONNECT_SECONDS):
                     reader, writer = self._connections[name] = await asyncio.open_connection(
-                        "localhost", self._port, ssl=self._contexts[name], family=socket.AF_INET
+                        *self._address, ssl=self._contexts[name], server_hostname="localhost"
                     )
                     # A clean session, and no keep-alive: the devices sleep between the benchmark's steps.
                     writer.write(_packet(_CONNECT, _text("MQTT") + b"\x04\x02\x00\x00" + _text(name)))
