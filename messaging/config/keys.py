@@ -303,7 +303,7 @@ KEYS = (  # a table is easier to read than five lines for each key
         follows="project, stack and container"),
     Key("mqtt.sessionExpiry", RETENTION, "how long that broker must keep that session without the bridge",
         "forever"),
-    Key("mqtt.memory", size(512), "memory limit of the stack's RabbitMQ", "1g"),
+    Key("mqtt.memory", size(512), "memory limit of the stack's RabbitMQ", "2g"),
     Key("mqtt.user", text("a name"), "the user who logs in there"),
     Key("mqtt.authority", path("a file", example="certificates/mqtt-ca.pem"),
         "the CA certificate of that broker", follows="the system's"),

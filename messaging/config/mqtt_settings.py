@@ -27,7 +27,7 @@ class Mqtt:
     client_id: str = ""
     """Empty for an id that is derived from the stack."""
     session_seconds: int = FOREVER
-    memory_mib: int = 1024
+    memory_mib: int = 2048
     """The memory limit of the platform's own RabbitMQ."""
     user: str = ""
     password: str = field(default="", repr=False)
