@@ -22,6 +22,7 @@ IMAGE_VARIABLES = {
     "schemaRegistry": "MESSAGING_TEST_REGISTRY_IMAGE",
     "kafkaUi": "MESSAGING_TEST_UI_IMAGE",
     "kafkaExporter": "MESSAGING_TEST_EXPORTER_IMAGE",
+    "rabbitmq": "MESSAGING_TEST_RABBITMQ_IMAGE",
 }
 """By role: the variables that name an image for all platforms that tests start."""
 
