@@ -30,6 +30,11 @@ class Pattern:
         return tuple(name[1] for level in self.text.split("/") if (name := _NAME.fullmatch(level)))
 
     @cached_property
+    def positions(self) -> tuple[tuple[str, int], ...]:
+        """Each name with its position in what `match` returns."""
+        return tuple((name, number) for number, name in enumerate(self.names))
+
+    @cached_property
     def filter(self) -> str:
         """The MQTT topic filter, with ``+`` in place of each name."""
         return "/".join("+" if _NAME.fullmatch(level) else level for level in self.text.split("/"))
@@ -44,6 +49,10 @@ class Pattern:
         )
         return re.compile("".join(levels), re.DOTALL)
 
+    def matches(self, topic: str) -> bool:
+        """Whether the topic matches."""
+        return self._expression.fullmatch(f"/{topic}") is not None
+
     def match(self, topic: str) -> tuple[str, ...] | None:
         """Returns the topic's level for each name; None if the topic does not match."""
         matched = self._expression.fullmatch(f"/{topic}")
@@ -57,7 +66,7 @@ class Pattern:
                 end = number + level.count(".") + 1
                 levels[number:end] = [".".join(levels[number:end])]
         dotted = "/".join(levels)
-        return None if self.match(dotted) is None else dotted
+        return dotted if self.matches(dotted) else None
 
     def overlaps(self, other: "Pattern") -> bool:
         """Whether a topic can match both."""

@@ -136,9 +136,9 @@ class Bridge:
             self._log_new_problems()
         self._forwarder.advance()
         done = self._forwarder.release() if may_release else []
-        for waiting in done:
+        if done:
             self._progress_at = now
-            self._status.count(waiting)
+            self._status.count(done)
         return done
 
     def _pause(self) -> float:

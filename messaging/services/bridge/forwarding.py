@@ -15,11 +15,12 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from itertools import takewhile
+from operator import attrgetter
 
 from messaging.client import Producer
 from messaging.registry.client import RegistryClient
 from messaging.services.bridge.packets import MqttMessage
-from messaging.services.bridge.schemas import StreamSchemas
+from messaging.services.bridge.schemas import Coders, StreamSchemas
 from messaging.services.bridge.writing import (
     COPY,
     INVALID,
@@ -114,7 +115,7 @@ class Forwarder:
         """Moves each line on."""
         for stream, line in sorted(self._unconverted.items(), key=_first_arrival):
             if stream not in self._held:
-                self._convert_line(line)
+                self._convert_line(line, self._schemas[stream])
             if not line:
                 del self._unconverted[stream]
         for topic, writer in tuple(self._writers.items()):
@@ -128,7 +129,7 @@ class Forwarder:
         if self.waiting and time.monotonic() - next(iter(self.waiting)).since > LATE_SECONDS:
             done = list(_done_in_order(self.waiting))
         else:
-            done = list(takewhile(lambda waiting: waiting.is_done, self.waiting))
+            done = list(takewhile(attrgetter("is_done"), self.waiting))
         for waiting in done:
             del self.waiting[waiting]
             self._message_bytes -= len(waiting.message.topic) + len(waiting.message.payload)
@@ -193,44 +194,50 @@ class Forwarder:
             self._expected.clear()  # a broker sends all repeats first
         return None
 
-    def _convert_line(self, line: deque[tuple[Waiting, Route]]) -> None:
+    def _convert_line(self, line: deque[tuple[Waiting, Route]], schemas: StreamSchemas) -> None:
+        if self._record_bytes >= _WINDOW_BYTES or not (coders := schemas.newest()):
+            return
         deadline = time.monotonic() + _TURN_SECONDS
-        while line and self._record_bytes < _WINDOW_BYTES and self._convert(*line[0]):
+        while line and self._record_bytes < _WINDOW_BYTES:
+            waiting, route = line[0]
+            if not self._convert(waiting, route, schemas, coders):
+                return
             line.popleft()
-            if time.monotonic() > deadline:
+            if waiting.converted_at > deadline:
                 return
 
-    def _convert(self, waiting: Waiting, route: Route) -> bool:
+    def _convert(self, waiting: Waiting, route: Route, schemas: StreamSchemas, coders: Coders) -> bool:
         """Hands a message's records or dead letter to their writer; False if it must wait for a schema."""
-        schemas = self._schemas[route.stream]
-        if not (coders := schemas.newest()):
-            return False
         if not schemas.were_checked_after(waiting.check_after):
             schemas.renew()  # `pulumi up` may have given the stream the field that this payload has
             return False
         message = waiting.message
+        of_value, of_key, earlier = coders
         try:
-            converted = route.convert(message.topic, message.payload, waiting.arrived_ms, *coders)
+            records, ignored_fields = route.convert(
+                message.topic, message.payload, waiting.arrived_ms, of_value, of_key, earlier
+            )
         except TooLargeError as error:
             waiting.is_cut = len(message.payload) > route.limit
-            self._reject(waiting, route, TOO_LARGE, str(error))
+            self._reject(waiting, route, coders, TOO_LARGE, str(error))
         except Exception as error:  # noqa: BLE001 - no error of one payload may stop the others
             waiting.check_after = waiting.since - _MISFIT_SECONDS
             if not schemas.were_checked_after(waiting.check_after):
                 return False
-            self._reject(waiting, route, INVALID, str(error))
+            self._reject(waiting, route, coders, INVALID, str(error))
         else:
-            if converted.ignored_fields:
+            if ignored_fields:
                 waiting.check_after = waiting.since - _IGNORING_SECONDS
                 if not schemas.were_checked_after(waiting.check_after):
                     return False
-            waiting.ignored_fields = converted.ignored_fields
-            self._write(waiting, WRITTEN, route.traced(converted.records, message.trace))
+            waiting.ignored_fields = ignored_fields
+            self._write(waiting, WRITTEN, route.traced(records, message.trace))
         return True
 
-    def _reject(self, waiting: Waiting, route: Route, outcome: str, reason: str) -> None:
+    def _reject(
+        self, waiting: Waiting, route: Route, coders: Coders | None, outcome: str, reason: str
+    ) -> None:
         message = waiting.message
-        coders = self._schemas[route.stream].newest()
         letter = route.dead_letter(
             message.topic,
             message.payload,
@@ -252,9 +259,13 @@ class Forwarder:
             waiting.is_done = True
             return
         overhead = _BYTES_PER_RECORD + len(waiting.message.topic)
-        overhead += sum(len(value) for _, value in waiting.message.trace)
-        waiting.record_bytes = sum(overhead + len(record.key) + len(record.value) for record in records)
-        self._record_bytes += waiting.record_bytes
+        for _, value in waiting.message.trace:
+            overhead += len(value)
+        size = 0
+        for record in records:
+            size += overhead + len(record.key) + len(record.value)
+        waiting.record_bytes = size
+        self._record_bytes += size
         self._writers[records[0].topic].write(waiting)
 
     def _collect(self, writer: OrderedWriter) -> None:
@@ -262,7 +273,8 @@ class Forwarder:
             self._drop_records(waiting)
             if refusal and waiting.route:
                 waiting.is_cut = waiting.outcome != WRITTEN
-                self._reject(waiting, waiting.route, TOO_LARGE, refusal)
+                coders = self._schemas[waiting.route.stream].newest()
+                self._reject(waiting, waiting.route, coders, TOO_LARGE, refusal)
             else:
                 waiting.is_done = True
 

@@ -45,9 +45,7 @@ class CopyDetector:
         came_for = message.subscriptions
         if message.is_retained:
             earlier = (route.pattern for route in self._leaving if route.stream == stream)
-            return came_for == (JOINING,) and any(
-                pattern.match(message.topic) is not None for pattern in earlier
-            )
+            return came_for == (JOINING,) and any(pattern.matches(message.topic) for pattern in earlier)
         self._note_subscription(came_for, stream)
         last = self._last
         is_equal = last and last.topic == message.topic and last.payload == message.payload

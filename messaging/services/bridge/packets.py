@@ -7,6 +7,7 @@ Nor can the bridge use paho's client, which does not keep a connection alive whi
 """
 
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from paho.mqtt.packettypes import PacketTypes
@@ -31,6 +32,11 @@ _STRINGS = (3, 8, 9)
 _QOS_1 = 0x01
 _RETAINED_IF_NEW = 0x10
 _NO_RETAINED = 0x20
+_MORE = 0x80
+"""The bit that says that another byte of a number follows."""
+_SHORT_PROPERTIES_BYTES = 16
+"""So few bytes hold no trace, and are the same in most messages of a subscription."""
+_PUBACK = bytes((PacketTypes.PUBACK << 4, 2))
 
 
 class MqttMessage(NamedTuple):
@@ -112,7 +118,7 @@ def unsubscribe(packet_id: int, topic_filter: str) -> bytes:
 
 def acknowledge(packet_id: int) -> bytes:
     """Returns a PUBACK."""
-    return bytes((PacketTypes.PUBACK << 4, 2)) + packet_id.to_bytes(2)
+    return _PUBACK + packet_id.to_bytes(2)
 
 
 def bounds(data: bytearray) -> tuple[int, int] | None:
@@ -147,23 +153,21 @@ def read(first_byte: int, body: memoryview) -> MqttMessage | Answer | ConnAck | 
 
 
 def _message(first_byte: int, body: memoryview) -> MqttMessage:
-    topic_end = 2 + int.from_bytes(body[:2])
-    id_end = topic_end + (2 if first_byte & 0b0110 else 0)
-    length, start = _number(body, id_end)
-    subscriptions, user_properties = _message_properties(body[start : start + length])
-    return MqttMessage(
-        topic=str(body[2:topic_end], "utf-8", "replace"),
-        payload=bytes(body[start + length :]),
-        packet_id=int.from_bytes(body[topic_end:id_end]),
-        subscriptions=subscriptions,
-        is_repeat=bool(first_byte & 0b1000),
-        is_retained=bool(first_byte & 0b0001),
-        trace=traces.context(user_properties) if user_properties else (),
-    )
+    topic_end = 2 + (body[0] << 8 | body[1])
+    has_id = first_byte & 0b0110
+    length, start = _number(body, topic_end + 2 if has_id else topic_end)
+    read_properties = _short_properties if length <= _SHORT_PROPERTIES_BYTES else _message_properties
+    subscriptions, trace = read_properties(body[start : start + length].tobytes())
+    topic = body[2:topic_end].tobytes().decode("utf-8", "replace")
+    payload = body[start + length :].tobytes()
+    packet_id = body[topic_end] << 8 | body[topic_end + 1] if has_id else 0
+    is_repeat = first_byte & 0b1000 != 0
+    is_retained = first_byte & 0b0001 != 0
+    return MqttMessage(topic, payload, packet_id, subscriptions, is_repeat, is_retained, trace)
 
 
-def _message_properties(properties: memoryview) -> tuple[tuple[int, ...], list[tuple[str, bytes]]]:
-    """Returns the subscription identifiers and the user properties. It stops at a malformed property."""
+def _message_properties(properties: bytes) -> tuple[tuple[int, ...], traces.Trace]:
+    """Returns the subscription identifiers and the trace. It stops at a malformed property."""
     identifiers = []
     user_properties = []
     position = 0
@@ -183,13 +187,16 @@ def _message_properties(properties: memoryview) -> tuple[tuple[int, ...], list[t
         elif name == _USER_PROPERTY:
             key, position = _read_string(properties, position)
             value, position = _read_string(properties, position)
-            user_properties.append((str(key, "latin-1"), bytes(value)))
+            user_properties.append((key.decode("latin-1"), value))
         else:
             break
-    return tuple(identifiers), user_properties
+    return tuple(identifiers), traces.context(user_properties) if user_properties else ()
 
 
-def _read_string(data: memoryview, position: int) -> tuple[memoryview, int]:
+_short_properties = lru_cache(1024)(_message_properties)
+
+
+def _read_string(data: bytes, position: int) -> tuple[bytes, int]:
     """Returns the bytes of a string, and the position after it."""
     end = position + 2 + int.from_bytes(data[position : position + 2])
     return data[position + 2 : end], end
@@ -216,14 +223,14 @@ def _reason(kind: int, code: int) -> str:
         return f"reason code {code}"
 
 
-def _number(data: bytearray | memoryview, position: int) -> tuple[int, int]:
+def _number(data: bytes | bytearray | memoryview, position: int) -> tuple[int, int]:
     """Returns a variable byte integer and the position after it; raises an IndexError if it is cut off."""
     value = shift = 0
-    while data[position] & 0x80:
-        value |= (data[position] & 0x7F) << shift
+    while (byte := data[position]) >= _MORE:
+        value |= (byte - _MORE) << shift
         shift += 7
         position += 1
-    return value | data[position] << shift, position + 1
+    return value | byte << shift, position + 1
 
 
 def _properties(kind: int, **values: int) -> bytes:

@@ -109,7 +109,7 @@ class Session:
             self._backlog.note_message(self._busy_at)
         elif message.topic == PADDING_TOPIC:
             return
-        if not self._earlier_identifiers.isdisjoint(message.subscriptions):
+        if self._earlier_identifiers and not self._earlier_identifiers.isdisjoint(message.subscriptions):
             self._changed_at = self._busy_at  # it was queued before the pattern changed
         route = self._route_of(message.topic)
         if not self._is_stack_broker and (route is None or "+" in message.topic):
@@ -119,8 +119,11 @@ class Session:
         self._forwarder.take(message, route, is_copy=is_copy)
 
     def _route_of(self, topic: str) -> Route | None:
-        routes = chain(self._routes, self._state.earlier_routes)
-        return next((route for route in routes if route.pattern.match(topic) is not None), None)
+        for routes in (self._routes, self._state.earlier_routes):
+            for route in routes:
+                if route.pattern.matches(topic):
+                    return route
+        return None
 
     def _as_published(self, topic: str) -> str:
         """Undoes what can be known of RabbitMQ's changes: it delivers `*` as `+`, and `.` as `/`.

@@ -1,7 +1,8 @@
 """What the bridge tells `messaging health` and Prometheus."""
 
 import time
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from http import HTTPStatus
 from typing import Any
@@ -52,16 +53,20 @@ class BridgeStatus:
         labels = [(stream, outcome) for stream in streams for outcome in (WRITTEN, INVALID, TOO_LARGE, COPY)]
         self._messages = {pair: messages.labels(*pair) for pair in (*labels, ("", UNROUTED))}
 
-    def count(self, done: Waiting) -> None:
-        """Counts a message that the bridge has finished."""
-        stream = done.route.stream if done.route else ""
-        self._messages[stream, done.outcome].inc()
-        if done.outcome == UNROUTED:
-            self._unrouted.add(done.message.topic, done.arrived_ms)
-        if done.message.is_repeat:
-            self._repeats.inc()
-        if done.ignored_fields:
-            self._ignored[stream].inc(done.ignored_fields)
+    def count(self, finished: Iterable[Waiting]) -> None:
+        """Counts the messages that the bridge has finished."""
+        counts: defaultdict[tuple[str, str], int] = defaultdict(int)  # each `inc` takes a lock
+        for done in finished:
+            stream = done.route.stream if done.route else ""
+            counts[stream, done.outcome] += 1
+            if done.outcome == UNROUTED:
+                self._unrouted.add(done.message.topic, done.arrived_ms)
+            if done.message.is_repeat:
+                self._repeats.inc()
+            if done.ignored_fields:
+                self._ignored[stream].inc(done.ignored_fields)
+        for labels, count in counts.items():
+            self._messages[labels].inc(count)
 
     def count_repeat(self) -> None:
         """Counts a message that the broker has sent again while it was waiting."""

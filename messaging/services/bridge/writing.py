@@ -54,9 +54,14 @@ class Waiting:
     @property
     def is_written(self) -> bool:
         """Whether Kafka has all of its records."""
-        return bool(self.deliveries) and all(
-            delivery.done() and not delivery.exception() for delivery in self.deliveries
-        )
+        return bool(self.deliveries) and self.errors() == []
+
+    def errors(self) -> list[BaseException] | None:
+        """Returns why Kafka has refused records; None until it has answered for all of them."""
+        for delivery in self.deliveries:
+            if not delivery.done():
+                return None
+        return [error for delivery in self.deliveries if (error := delivery.exception())]
 
 
 class OrderedWriter:
@@ -97,9 +102,8 @@ class OrderedWriter:
 
     def finished(self) -> Iterator[tuple[Waiting, str]]:
         """Yields each finished message with an empty reason if it is written, or why Kafka never takes it."""
-        while self._sent and all(delivery.done() for delivery in self._sent[0].deliveries):
+        while self._sent and (errors := self._sent[0].errors()) is not None:
             first = self._sent[0]
-            errors = [error for delivery in first.deliveries if (error := delivery.exception())]
             if not errors:
                 if self._retried_keys and self._records_to_repeat(first):
                     self._retry(first)

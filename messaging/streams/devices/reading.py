@@ -1,9 +1,11 @@
 """Reads payloads as JSON or as bare values, and spells the time of arrival for a field. Pure."""
 
+import json
 import math
 import re
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from functools import cache
 from typing import Any
 
 from messaging.languages.interface import MOST_COLLECTIONS, TooLargeError, WireError, check_payload_limits
@@ -29,7 +31,7 @@ def json_of(payload: bytes) -> Any:
     if len(payload) > MOST_COLLECTIONS:
         _count_values(payload)
     try:
-        return load_json(payload.decode().removeprefix("\N{BYTE ORDER MARK}"), parse_float=exact_number)
+        return load_json(payload.decode().removeprefix("\N{BYTE ORDER MARK}"), cls=_decoder)
     except ValueError as error:
         raise WireError(f"it is not valid JSON in UTF-8: {error}") from None
 
@@ -61,6 +63,12 @@ def time_for(message: Shape, name: str, milliseconds: int) -> int | str:
                 return milliseconds * part.ticks_per_ms
     moment = _EPOCH + timedelta(milliseconds=milliseconds)
     return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+@cache
+def _decoder() -> json.JSONDecoder:
+    """Given `parse_float`, `json.loads` builds a decoder at each call, which takes longer than a reading."""
+    return json.JSONDecoder(parse_float=exact_number)
 
 
 def _field(message: Shape, name: str) -> Shape:

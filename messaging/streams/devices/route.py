@@ -245,16 +245,17 @@ class _Conversion:
         unfilled: Collection[str] = (),
     ) -> None:
         """If `of_value` is an earlier version, no field of the `newest` counts as unknown."""
-        levels = route.pattern.match(topic)
+        pattern = route.pattern
+        levels = pattern.match(topic)
         if levels is None:
-            raise WireError(f"its topic does not match {route.pattern.text}")
+            raise WireError(f"its topic does not match {pattern.text}")
         if "" in levels:
-            raise WireError(f"its topic has no {route.pattern.names[levels.index('')]}")
+            raise WireError(f"its topic has no {pattern.names[levels.index('')]}")
         self._route = route
         self._of_value = of_value
         self._newest = newest
         self._of_key = of_key
-        self._levels = dict(zip(route.pattern.names, levels, strict=True))
+        self._levels = {name: levels[number] for name, number in pattern.positions}
         self._key_text = "/".join(levels) or topic
         self._topic = topic.encode(errors="replace")
         self._ignored = 0
@@ -310,13 +311,14 @@ class _Conversion:
             raise TooLargeError(f"its records have more than {max(MOST_BYTES, self._route.limit)} bytes")
 
     def _record(self, content: Any) -> OutgoingRecord:
-        if self._route.rules.ignores_unknown:
+        rules = self._route.rules
+        if rules.ignores_unknown:
             shapes = [self._of_value.shape, self._newest.shape] if self._newest else [self._of_value.shape]
             self._ignored += remove_unknown(content, shapes)
-        if zone := self._route.rules.time_zone:
+        if zone := rules.time_zone:
             content = zones.with_zone(content, [self._of_value.shape], ZoneInfo(zone))
-        content = times.in_field_units(content, self._route.rules, self._of_value)
-        if self._levels.keys() <= self._of_value.shape.text_fields:
+        content = times.in_field_units(content, rules, self._of_value)
+        if self._of_value.shape.text_fields.issuperset(self._levels):
             return self._written(content, self._levels, is_text=True)
         reasons = []
         for levels in keys.readings(tuple(self._levels.values())):

@@ -5,8 +5,9 @@
 
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable
 from decimal import Decimal
+from functools import cached_property, lru_cache
 from typing import Any
 
 from messaging.languages.interface import Coder, WireError
@@ -42,7 +43,7 @@ class TimeError(WireError):
 
 def checked(content: Any, message: Shape, unit: str = "") -> Any:
     """Converts timestamps at any depth from `unit`, if one is given; raises a TimeError for a wrong time."""
-    return _of_value(content, [message], unit, "") if message.has_times else content
+    return _of_value(content, _position((message,)), unit, "") if message.has_times else content
 
 
 def in_field_units(content: Any, rules: PayloadRules, coder: Coder) -> Any:
@@ -72,40 +73,64 @@ def _refuse_number(value: Any, name: str, rules: PayloadRules) -> None:
         )
 
 
-def _of_value(value: Any, shapes: Sequence[Shape], unit: str, path: str) -> Any:
-    parts = [part for shape in shapes for part in shape.with_parts]
-    if not any(part.has_times for part in parts):
+class _Position:
+    """What the shapes at one position of a payload say about times."""
+
+    def __init__(self, shapes: Iterable[Shape]) -> None:
+        self.parts = [part for shape in shapes for part in shape.with_parts]
+        self.has_times = any(part.has_times for part in self.parts)
+        # In a union with a plain number, a number need not be a time.
+        numeric = [part for part in self.parts if Kind.NUMBER in part.kinds and not part.parts]
+        self.is_date = bool(numeric) and all(part.is_date for part in numeric)
+        ticks = {part.timestamp_ticks_per_ms for part in numeric}
+        self.ticks_per_ms = min(ticks) if len(ticks) == 1 else 0
+        self._fields: dict[str, _Position] = {}
+
+    @cached_property
+    def items(self) -> "_Position":
+        """The position of an array's items."""
+        return _position(frozenset(part.items for part in self.parts if part.items))
+
+    def member(self, name: str, *, is_alone: bool) -> "_Position":
+        """Returns the position of an object's member. One that is alone may name a union's branch."""
+        if not is_alone and name in self._fields:
+            return self._fields[name]
+        shapes = [shape for part in self.parts for shape in part.of_member(name)]
+        if is_alone:
+            shapes += [part.branches[name] for part in self.parts if name in part.branches]
+        position = _position(frozenset(shapes))
+        if not is_alone and any(name in part.fields for part in self.parts):  # a map has any number of names
+            self._fields[name] = position
+        return position
+
+
+_position = lru_cache(1024)(_Position)
+
+
+def _of_value(value: Any, position: _Position, unit: str, path: str) -> Any:
+    if not position.has_times:
         return value
     if isinstance(value, list):
-        items = [part.items for part in parts if part.items]
-        return [_of_value(item, items, unit, path) for item in value]
+        return [_of_value(item, position.items, unit, path) for item in value]
     if isinstance(value, dict):
-        branches = [part.branches for part in parts] if len(value) == 1 else []
-        return {
-            name: _of_value(
-                member,
-                [shape for part in parts for shape in part.of_member(name)]
-                + [by_name[name] for by_name in branches if name in by_name],
-                unit,
-                f"{path}.{name}" if path else name,
-            )
-            for name, member in value.items()
-        }
-    # In a union with a plain number, a number need not be a time.
-    numeric = [part for part in parts if Kind.NUMBER in part.kinds and not part.parts]
-    if numeric and all(part.is_date for part in numeric):
+        converted = dict(value)
+        is_alone = len(value) == 1
+        for name, member in value.items():
+            if (inner := position.member(name, is_alone=is_alone)).has_times:
+                converted[name] = _of_value(member, inner, unit, f"{path}.{name}" if path else name)
+        return converted
+    if position.is_date:
         return _days(value, path)
-    ticks = {part.timestamp_ticks_per_ms for part in numeric}
-    if len(ticks) != 1 or not min(ticks):
+    if not position.ticks_per_ms:
         return value
     if isinstance(value, str):
-        others = (part for part in parts if not part.has_timestamps)
+        others = (part for part in position.parts if not part.has_timestamps)
         number = _from_digits(value)
         if not _is_number(number) or any(part.kinds & {Kind.TEXT, Kind.NOTATION} for part in others):
             return value
         # Other digits may be a date, such as 20260131120000.
         value = number if unit or _likely_unit(number) else value
-    return _ticks(value, min(ticks), unit, path)
+    return _ticks(value, position.ticks_per_ms, unit, path)
 
 
 def _of_plain_field(value: Any, message: Shape, name: str, unit: str) -> Any:
@@ -133,7 +158,10 @@ def _from_digits(value: Any) -> Any:
 def _likely_unit(number: Any) -> str:
     """The unit in which a number is a time of our days; empty if there is none."""
     first, last = _TODAY_NS
-    return next((unit for unit, factor in _NS_PER_UNIT.items() if first <= number * factor < last), "")
+    for unit, factor in _NS_PER_UNIT.items():
+        if first <= number * factor < last:
+            return unit
+    return ""
 
 
 def _days(value: Any, path: str) -> Any:
@@ -172,6 +200,4 @@ def _ticks(value: Any, ticks_per_ms: int, unit: str, path: str) -> Any:
 
 
 def _is_number(value: Any) -> bool:
-    if isinstance(value, float | Decimal):
-        return math.isfinite(value)
-    return type(value) is int
+    return type(value) is int or (isinstance(value, float | Decimal) and math.isfinite(value))
