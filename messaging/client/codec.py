@@ -4,6 +4,7 @@ Fetching a schema and applying it are separate steps: errors of the first come f
 second from the message.
 """
 
+import math
 import time
 from collections.abc import Callable, Mapping
 from functools import lru_cache
@@ -82,6 +83,8 @@ class Codec:
         """A fast path for most messages: the newest schemas, by topic and wire format header."""
         self._missing: dict[str, float] = {}
         """Subjects without a schema, each with the time of the next request."""
+        self._writers: dict[str, tuple[wire.Coder | None, wire.Coder | None, float]] = {}
+        """The schemas of values and keys by topic, and when to ask again for a missing schema of keys."""
         self._non_avro_keys: set[str] = set()
         """Topics whose schema for keys is not Avro."""
         self._absent: dict[int, str] = {}
@@ -138,10 +141,30 @@ class Codec:
 
     def knows(self, topic: str) -> bool:
         """Whether the schemas of a stream are known without a request."""
-        key = f"{topic}-key"
-        return f"{topic}-value" in self._newest and (
-            key in self._newest or self._clock() < self._missing.get(key, 0.0)
-        )
+        return self._clock() < (self._writers.get(topic) or self._note_writers(topic))[2]
+
+    def _note_writers(self, topic: str) -> tuple[wire.Coder | None, wire.Coder | None, float]:
+        schema = self._newest.get(f"{topic}-value")
+        key_schema = self._newest.get(f"{topic}-key")
+        if schema is None:
+            return None, key_schema, -math.inf
+        until = math.inf if key_schema else self._missing.get(f"{topic}-key", 0.0)
+        self._writers[topic] = schema, key_schema, until
+        return schema, key_schema, until
+
+    def _fetch_writers(self, topic: str, *, has_value: bool) -> tuple[wire.Coder | None, wire.Coder | None]:
+        try:
+            schema = self.newest(f"{topic}-value") if has_value else None
+            key_schema = self.newest(f"{topic}-key")
+        except RegistryError as error:
+            if needs_operator(error):
+                raise SettingsError(str(error)) from None
+            raise
+        if has_value and schema is None:
+            missing = schema_missing(f"{topic}-value")
+            raise SettingsError(f"{missing}. To write to a plain topic, use send_bytes")
+        self._note_writers(topic)
+        return schema, key_schema
 
     def write(self, topic: str, value: Any, key: Any) -> tuple[bytes | None, bytes | None]:
         """Value and key of a message as bytes; a missing key is taken from the value's fields.
@@ -150,16 +173,11 @@ class Codec:
             InvalidMessage: the key or the value fits no version that is safe.
             SettingsError: there is no usable schema for the value, or the registry rejects the login.
         """
-        try:
-            schema = None if value is None else self.newest(f"{topic}-value")
-            key_schema = self.newest(f"{topic}-key")
-        except RegistryError as error:
-            if needs_operator(error):
-                raise SettingsError(str(error)) from None
-            raise
-        if value is not None and schema is None:
-            missing = schema_missing(f"{topic}-value")
-            raise SettingsError(f"{missing}. To write to a plain topic, use send_bytes")
+        schema, key_schema, until = self._writers.get(topic) or self._note_writers(topic)
+        if self._clock() >= until:
+            schema, key_schema = self._fetch_writers(topic, has_value=value is not None)
+        if value is None:
+            schema = None
         try:
             data = encoding.encode(schema, value) if schema else None
         except InvalidMessage as error:

@@ -2,26 +2,26 @@
 
 from __future__ import annotations
 
-import asyncio
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Generator, Mapping
-from concurrent.futures import Future
+from collections.abc import Callable, Generator, Mapping, Sequence
+from concurrent import futures
 from typing import Any
 
 from messaging.client.errors import SettingsError, Undelivered
+from messaging.client.light_future import LightFuture
 from messaging.client.placement import DEFAULT, Placement
 
 
-class Delivery(Future[int]):
+class Delivery(LightFuture[int]):
     """A future for the offset of a message that the brokers acknowledge: use `.result()` or `await`.
 
     The message is still sent if the application stops waiting.
     """
 
     def __init__(self, topic: str, unseen: Unseen, placement: Placement = DEFAULT) -> None:
-        super().__init__()
+        LightFuture.__init__(self)
         self.topic = topic
         self.placement = placement
         """The partition and the timestamp that were given; a message that is sent again keeps them."""
@@ -36,25 +36,23 @@ class Delivery(Future[int]):
         self.sending_thread: int | None = None
         """The thread whose `send` has not returned yet. A signal handler in it cannot wait for it."""
         self.is_answered = False
-        """Whether librdkafka is done with it. `done()` takes a lock, which a signal handler must not meet."""
+        """Whether librdkafka is done with it. An expired message is `done()` before that."""
         self.is_expired = False
         """Whether it was refused before that: the message may still be written, and must not be overtaken."""
         self.is_written = False
         self.error_code = 0
         """librdkafka's, if Kafka has refused the message."""
         self.after_answer: Callable[[Delivery], None] | None = None
-        """The producer's own callback, for the same reason."""
+        """The producer's own callback for that moment."""
         self.counted_in: Counter[str] | None = None
         """Where `Unseen` counts this delivery: it failed, and nobody has read its result."""
         self._unseen = unseen
         self._is_watched = False
 
-    def cancel(self) -> bool:
-        """Always False: a message cannot be taken back."""
-        return False
-
     def result(self, timeout: float | None = None) -> int:
         """Waits for the offset. Raises the error of a refused message, or TimeoutError after `timeout`."""
+        if self._is_done and self.error is None:
+            return self._value
         self._is_watched = True
         try:
             return super().result(timeout)
@@ -63,6 +61,8 @@ class Delivery(Future[int]):
 
     def exception(self, timeout: float | None = None) -> BaseException | None:
         """Waits for the result, and returns the error of a refused message; None if it was delivered."""
+        if self._is_done and self.error is None:
+            return None
         self._is_watched = True
         try:
             return super().exception(timeout)
@@ -73,7 +73,7 @@ class Delivery(Future[int]):
         """Waits for the offset in an event loop."""
         self._is_watched = True
         try:
-            return (yield from asyncio.wrap_future(self).__await__())
+            return (yield from super().__await__())
         finally:
             self._stop_watching()
 
@@ -82,7 +82,7 @@ class Delivery(Future[int]):
         self.is_written = True
         try:
             if not self.is_expired:
-                super().set_result(result)
+                self._finish(result, None)
         finally:
             self._note_answer()
 
@@ -111,12 +111,12 @@ class Delivery(Future[int]):
 
     def _note_answer(self) -> None:
         self.is_answered = True
-        callback, self.after_answer = self.after_answer, None
-        if callback:
+        if callback := self.after_answer:
+            self.after_answer = None
             callback(self)
 
     def _stop_watching(self) -> None:
-        if not self.done():
+        if not self._is_done:
             self._is_watched = False
         elif self.counted_in is not None:
             self._unseen.discard(self)
@@ -154,6 +154,17 @@ class Unseen:
             return None
         needs_operator = all(isinstance(reason, SettingsError) for reason in reasons.values())
         return SettingsError(text) if needs_operator else Undelivered(text)
+
+
+def wait_for(deliveries: Sequence[Delivery], timeout: float | None) -> int:
+    """Waits without reading their results, and returns how many are not done after `timeout` seconds."""
+    began = time.monotonic()
+    for delivery in reversed(deliveries):  # once the last is done, few others need a wait
+        if not delivery.done() and not delivery.is_interrupted:
+            seconds = None if timeout is None else max(0, began + timeout - time.monotonic())
+            if futures.wait([delivery], seconds).not_done:
+                return sum(not each.done() and not each.is_interrupted for each in deliveries)
+    return 0
 
 
 def undelivered(messages: Counter[str], reasons: Mapping[str, object] | None = None) -> str:

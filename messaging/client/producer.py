@@ -9,7 +9,6 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Mapping
-from concurrent import futures
 from copy import deepcopy
 from functools import partial
 from types import TracebackType
@@ -17,7 +16,7 @@ from typing import Any, Never, Self, overload
 
 from messaging.client import placement, results, settings
 from messaging.client.codec import Codec
-from messaging.client.delivery import Delivery, Unseen, undelivered
+from messaging.client.delivery import Delivery, Unseen, undelivered, wait_for
 from messaging.client.errors import SettingsError, Unavailable
 from messaging.client.handle_codec import HandleCodec
 from messaging.client.handles import Given, Readable, StreamHandle, name_of
@@ -25,7 +24,7 @@ from messaging.client.letters import Headers
 from messaging.client.other_versions import WouldBlock
 from messaging.client.pacing.pacer import Pacer
 from messaging.client.placement import Placement, Timestamp
-from messaging.client.send_arguments import GivenHeaders, argument_error, copied, pairs
+from messaging.client.send_arguments import GivenHeaders, argument_error, copied, injected, pairs
 from messaging.client.sending.poller import Poller, ReportingThread
 from messaging.client.threads import in_event_loop, in_thread
 from messaging.errors import MessagingError
@@ -47,6 +46,10 @@ _SEND = "send(topic, value, key=..., headers=..., partition=..., timestamp=...)"
 _SEND_BYTES = "send_bytes(topic, value, key, headers, partition=..., timestamp=...)"
 
 
+def _add_no_headers(_: object) -> None:
+    pass
+
+
 class Producer:
     """Writes messages to streams. Threads and event loops can share one producer.
 
@@ -58,7 +61,7 @@ class Producer:
         kafka: Mapping[str, Any] | None = None,
         registry: Mapping[str, str] | None = None,
         *,
-        inject: Callable[[dict[str, str]], Any] = lambda _: None,
+        inject: Callable[[dict[str, str]], Any] = _add_no_headers,
         tracing: bool = False,
     ) -> None:
         """Connects in the background.
@@ -183,18 +186,16 @@ class Producer:
     def _send(
         self, codec: _Codec, topic: str, place: Placement, value: Any, key: Any, headers: Headers
     ) -> Delivery:
-        carrier: dict[str, str] = {}
-        results.refuse_pending_inject(self._inject(carrier))
-        all_headers = [(name, content) for name, content in headers if name not in carrier]
-        all_headers += ((name, text.encode()) for name, text in carrier.items())
-        if codec.knows(topic) or not in_event_loop():
+        if self._inject is not _add_no_headers:
+            headers = injected(self._inject, headers)
+        if not in_event_loop() or codec.knows(topic):
             try:
-                return self._write(topic, place, self._encode(codec, topic, value, key, all_headers))
+                return self._write(topic, place, self._encode(codec, topic, value, key, headers))
             except WouldBlock:
                 pass
         # the caller may change the value before it is encoded
         return self._postpone(
-            topic, place, partial(self._encode, codec, topic, *deepcopy((value, key)), all_headers)
+            topic, place, partial(self._encode, codec, topic, *deepcopy((value, key)), headers)
         )
 
     def send_bytes(
@@ -234,14 +235,10 @@ class Producer:
         self._check()
         if isinstance(threading.current_thread(), ReportingThread):
             raise SettingsError("flush() would wait forever in a delivery's callback: call it elsewhere")
-        # in this order, because a postponed message is passed on before it is forgotten
-        waiting = {*tuple(self._postponed), *self._poller.in_flight()}
         with self._poller.waiting():
-            _, left = futures.wait([each for each in waiting if not each.is_interrupted], timeout)
+            left = wait_for(self._unanswered(), timeout)
         if left:
-            raise TimeoutError(
-                f"after {timeout} s, Kafka has not yet answered for {len(left)} of the messages"
-            )
+            raise TimeoutError(f"after {timeout} s, Kafka has not yet answered for {left} of the messages")
         if error := self._unseen.take_error():
             raise error
 
@@ -308,9 +305,12 @@ class Producer:
         except MessagingError as refused:
             log.error("%s", refused)  # noqa: TRY400 - Python ignores errors here
 
+    def _unanswered(self) -> list[Delivery]:
+        # in this order, because a postponed message is passed on before it is forgotten
+        return [*dict.fromkeys(tuple(self._postponed) + self._poller.in_flight())]
+
     def _log_undelivered(self) -> None:
-        waiting = {*tuple(self._postponed), *self._poller.in_flight()}
-        if left := Counter(delivery.topic for delivery in waiting if not delivery.is_expired):
+        if left := Counter(delivery.topic for delivery in self._unanswered() if not delivery.is_expired):
             log.error("%s", undelivered(left))
 
     def _check(self) -> None:
@@ -325,7 +325,8 @@ class Producer:
     def _write(self, topic: str, place: Placement, message: _Encoded) -> Delivery:
         delivery = Delivery(topic, self._unseen, place)
         delivery.sending_thread = threading.get_ident()
-        if self._postponed or not self._poller.offer(delivery, *message):
+        value, key, headers = message
+        if self._postponed or not self._poller.offer(delivery, value, key, headers):
             # a delivery's callback must not block: it runs in the thread that empties the send queue
             if in_event_loop() or isinstance(threading.current_thread(), ReportingThread):
                 return self._postpone(topic, place, lambda: message)
@@ -369,11 +370,13 @@ class Producer:
         deadline = time.monotonic() + self._delivery_seconds
         while True:
             try:
-                return *codec.write(topic, value, key), headers
+                data, key_data = codec.write(topic, value, key)
             except UnreachableError as error:
                 if time.monotonic() + PAUSE_SECONDS > deadline:
                     raise
                 log.warning("waiting for the schema of %s: %s", topic, error)
+            else:
+                return data, key_data, headers
             time.sleep(PAUSE_SECONDS)
 
 

@@ -1,7 +1,8 @@
 """Takes over the arguments of a producer's calls. Pure."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
+from messaging.client import results
 from messaging.client.letters import Headers
 
 type GivenHeaders = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None] | None
@@ -9,14 +10,26 @@ type GivenHeaders = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | No
 
 def copied(content: bytes | str | None) -> bytes | None:
     """Returns the bytes to send. The caller may fill a buffer anew while the message waits."""
-    if isinstance(content, str):
-        return content.encode()
-    return None if content is None else bytes(content)
+    if content is None or type(content) is bytes:
+        return content
+    return content.encode() if isinstance(content, str) else bytes(content)
 
 
 def pairs(headers: GivenHeaders) -> Headers:
     """Returns headers as pairs of name and value."""
-    return list(headers.items() if isinstance(headers, Mapping) else headers or ())
+    if not headers:
+        return []
+    return list(headers.items() if isinstance(headers, Mapping) else headers)
+
+
+def injected(inject: Callable[[dict[str, str]], object], headers: Headers) -> Headers:
+    """Adds the headers that `inject` writes. They replace those of the same names."""
+    carrier: dict[str, str] = {}
+    results.refuse_pending_inject(inject(carrier))
+    if not carrier:
+        return headers
+    kept = [(name, content) for name, content in headers if name not in carrier]
+    return kept + [(name, text.encode()) for name, text in carrier.items()]
 
 
 def argument_error(

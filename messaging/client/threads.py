@@ -8,11 +8,7 @@ from concurrent.futures import Future
 
 def in_event_loop() -> bool:
     """Whether the caller runs in an event loop, and must not block."""
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        return False
-    return True
+    return asyncio._get_running_loop() is not None  # noqa: SLF001 - asyncio exports it; it does not raise
 
 
 def in_thread[Result](work: Callable[[], Result]) -> asyncio.Future[Result]:

@@ -114,8 +114,8 @@ class Pacer:
         return is_taken
 
     def in_flight(self) -> tuple[Delivery, ...]:
-        """The deliveries without a report."""
-        return tuple({*tuple(self._unanswered), *self._direct.in_flight()})
+        """The deliveries without a report. One that moves to the direct lane may be listed twice."""
+        return tuple(self._unanswered) + self._direct.in_flight()
 
     @contextmanager
     def waiting(self) -> Iterator[None]:

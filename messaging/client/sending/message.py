@@ -9,6 +9,14 @@ _RECORD_BYTES = 36
 """What Kafka adds to a record at most."""
 
 
+def size_of(value: bytes | None, key: bytes | None, headers: Headers | None) -> int:
+    """About as many bytes as a message takes in a batch."""
+    size = _RECORD_BYTES + len(value or b"") + len(key or b"")
+    for name, content in headers or ():
+        size += len(name) + len(content or b"")
+    return size
+
+
 class Outgoing(NamedTuple):
     """An encoded message, and where its result goes."""
 
@@ -19,9 +27,8 @@ class Outgoing(NamedTuple):
 
     @property
     def size(self) -> int:
-        """About as many bytes as it takes in a batch."""
-        headers = sum(len(name) + len(content or b"") for name, content in self.headers or ())
-        return _RECORD_BYTES + len(self.value or b"") + len(self.key or b"") + headers
+        """See `size_of`."""
+        return size_of(self.value, self.key, self.headers)
 
     @property
     def line(self) -> int | bytes | None:

@@ -15,7 +15,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from functools import partial
+from types import MethodType
 from typing import Any
 
 import confluent_kafka
@@ -30,7 +30,7 @@ from messaging.client.refusals import RefusedClient
 from messaging.client.repeats import Repeats
 from messaging.client.sending import refused_batches
 from messaging.client.sending.allowance import Credit
-from messaging.client.sending.message import Outgoing
+from messaging.client.sending.message import Outgoing, size_of
 from messaging.client.sending.refused_batches import Report
 from messaging.client.sending.screen import MOST_PARKED, Screen
 from messaging.client.sending.throttles import ThrottleWatcher
@@ -84,8 +84,8 @@ class Poller(ReportingThread):
         self._most_messages, self._most_bytes = settings.queue_limits(kafka)
         self._delivery_seconds = settings.delivery_seconds(kafka)
         self._expire_at = 0.0
-        self._unanswered: dict[Delivery, None] = {}
-        """In the order in which they were sent."""
+        self._unanswered: dict[Delivery, Headers | None] = {}
+        """In the order in which they were sent, with their headers, which a report lacks."""
         self._offering: list[None] = []
         """One for each sender within `offer`. With a lock, a signal handler there could stop this thread."""
         self._waiting: deque[Outgoing] = deque()
@@ -118,7 +118,7 @@ class Poller(ReportingThread):
         is_taken = False
         self._offering.append(None)
         try:
-            self._unanswered[delivery] = None
+            self._unanswered[delivery] = headers
             if self._waiting or self._throttles.allowance or self._returned is not None:
                 is_taken = self._keep(Outgoing(delivery, value, key, headers))
             elif self._credit or self._screens:
@@ -216,10 +216,10 @@ class Poller(ReportingThread):
                 delivery.topic,
                 value,
                 key,
-                partition=delivery.chosen_partition if partition is None else partition,
+                delivery.chosen_partition if partition is None else partition,
+                MethodType(self._on_report, delivery),  # like `partial`, at a fraction of its cost
                 timestamp=timestamp or delivery.created_ms,
-                headers=headers,
-                on_delivery=partial(self._on_report, delivery, headers),
+                headers=headers or None,
             )
         except BufferError:
             if len(self._producer):
@@ -360,14 +360,14 @@ class Poller(ReportingThread):
         for delivery in tuple(self._unanswered):
             if delivery.sent_at < latest and not delivery.is_expired:
                 reason = refusals.of_message(KafkaError(_TIMED_OUT), delivery, None, None, self._kafka)
-                self._complete(delivery, delivery.expire, reason)
+                self._complete(delivery, Delivery.expire, reason)
 
-    def _on_report(self, delivery: Delivery, headers: Headers | None, error: Any, record: Any) -> None:
+    def _on_report(self, delivery: Delivery, error: Any, record: Any) -> None:
         """Must not raise, because an exception ends librdkafka's poll."""
         if self._credit and (error is None or error.code() > 0):  # Kafka has answered
-            self._credit.earn(Outgoing(delivery, record.value(), record.key(), headers).size)
+            self._credit.earn(size_of(record.value(), record.key(), self._unanswered.get(delivery)))
         if error is not None:
-            message = Outgoing(delivery, record.value(), record.key(), headers)
+            message = Outgoing(delivery, record.value(), record.key(), self._unanswered.get(delivery))
             if self._is_returned(error.code()):
                 self._give_up_producer().append(Report(message, error, record.partition()))
             else:
@@ -378,7 +378,7 @@ class Poller(ReportingThread):
             # librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
             self._refuse(Outgoing(delivery, None, None, None), KafkaError(_TIMED_OUT))
             return
-        self._complete(delivery, delivery.set_result, offset)
+        self._complete(delivery, Delivery.set_result, offset)
 
     def _is_returned(self, code: int) -> bool:
         """Whether a message with this error may yet be written by the next producer."""
@@ -396,15 +396,15 @@ class Poller(ReportingThread):
             reason = refusals.of_message(error, delivery, message.value, message.key, self._kafka)
         # A sender must not wait for the lock: its holder may be a callback that waits to send.
         is_sender = not isinstance(threading.current_thread(), ReportingThread)
-        self._complete(delivery, delivery.refuse, reason, is_sender=is_sender)
+        self._complete(delivery, Delivery.refuse, reason, nullcontext() if is_sender else None)
 
     def _complete[Result](
-        self, delivery: Delivery, method: Callable[[Result], None], result: Result, *, is_sender: bool = False
+        self, delivery: Delivery, method: Callable[[Delivery, Result], None], result: Result, lock: Any = None
     ) -> None:
         """Calls a method that runs the application's callbacks."""
         try:
-            with nullcontext() if is_sender else self._reporting:
-                method(result)
+            with lock or self._reporting:
+                method(delivery, result)
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
         finally:
