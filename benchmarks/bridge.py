@@ -148,15 +148,15 @@ def _memory_mib(container: Any, measure: str) -> float:
 
 def measure_backlog(platform: Workspace, folder: Path, arguments: argparse.Namespace) -> Figures:
     """Compares the stack's broker with a Mosquitto that saves its queue every ten seconds."""
-    address = {"host": foreign_cluster.bridge(), "port": platform.port(3300)}
-    url = "mqtt://{host}:{port}".format_map(address)
-    other = Side(address["port"], {"url": url, "clientId": "measured"})
+    host = foreign_cluster.bridge()
+    port = platform.port(3300)
+    other = Side(port, {"url": f"mqtt://{host}:{port}", "clientId": "measured"})
     sides = {}
     if commit := arguments.against:
         sources = subprocess.check_output(["git", "archive", commit, "messaging"], cwd=harness.ROOT)
         sides[f"Mosquitto, bridge of {commit}"] = other._replace(sources=sources)
     sides |= {"Mosquitto": other, "the stack's RabbitMQ": Side(platform.port(1883), {})}
-    with mosquitto.running(folder, other.port, _MOSQUITTO.format(folder=folder, **address)):
+    with mosquitto.running(folder, other.port, _MOSQUITTO.format(folder=folder, host=host, port=port)):
         return Backlog(platform, arguments.backlog).measure(sides, arguments.rounds)
 
 

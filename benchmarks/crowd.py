@@ -4,8 +4,9 @@ import asyncio
 import random
 import ssl
 import struct
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
+from typing import Any
 
 from tests.support import devices
 
@@ -40,7 +41,7 @@ class Crowd:
             writer.transport.abort()
         self._runner.close()
 
-    async def _for_all(self, work: Callable[[str], object]) -> None:
+    async def _for_all(self, work: Callable[[str], Coroutine[Any, Any, None]]) -> None:
         async with asyncio.timeout(900), asyncio.TaskGroup() as group:
             for name in self._contexts:
                 group.create_task(work(name))

@@ -78,6 +78,7 @@ def test_every_step_is_reported_and_nothing_is_left(run, tmp_path):
             "schemas",
             "updates",
             "guards",
+            "mqtt",
             "ui",
             "up",
             "health",

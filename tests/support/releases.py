@@ -74,7 +74,8 @@ def give_mosquitto(release: Workspace) -> None:
         source = release.root.with_name("with-mosquitto")
         extract(WITH_MOSQUITTO, source)
         shutil.copy(release.root / ".site.yaml", source)
-        subprocess.run([sys.executable, "-m", "images", "build", "console"], cwd=source, check=True)
+        build = [sys.executable, "-m", "images", "build", "console", "services"]
+        subprocess.run(build, cwd=source, check=True)
         shutil.copy(source / ".site.yaml", release.root)
 
 
