@@ -112,7 +112,9 @@ def assert_keeps_the_data(engine, name, *, count):
     stored = [
         resource
         for resource in resources(name)
-        if resource["type"] in fixed and (resource["type"] != tokens.VOLUME or "-data" in resource["urn"])
+        if resource["type"] in fixed
+        and (resource["type"] != tokens.VOLUME or "-data" in resource["urn"])
+        and "mosquitto" not in resource["urn"]  # the upgrade empties its queue into Kafka
     ]
     assert len(stored) == count
     for resource in stored:
@@ -207,7 +209,7 @@ def test_a_stack_keeps_its_protobuf_and_json_subjects_and_the_routes_of_its_brid
 
     engine = declare("6d190590/schemas", mqtt={"enabled": True})
 
-    assert_keeps_the_data(engine, name, count=14)
+    assert_keeps_the_data(engine, name, count=13)
     today = json.loads(bridge_settings(engine.named("bridge-container").inputs))
     assert [Route.of_plain(route).pattern.filter for route in today["unsavedRoutes"]] == ["meters/+"]
 
