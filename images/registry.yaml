@@ -4,7 +4,7 @@ kafka: confluentinc/cp-kafka:8.4.2
 schemaRegistry: confluentinc/cp-schema-registry:8.4.2
 kafkaUi: ghcr.io/kafbat/kafka-ui:v1.5.1
 loadBalancer: haproxy:3.5.2
-rabbitmq: rabbitmq:4.4.2
+rabbitmq: rabbitmq:4.3.6 # amended at its start: take a newer one only after its tests have run on it
 prometheus: prom/prometheus:v3.17.0
 alertmanager: prom/alertmanager:v0.35.1
 nodeExporter: prom/node-exporter:v1.13.1
