@@ -6,12 +6,13 @@ symbol looks like text.
 
 from typing import Any
 
-from messaging.languages.avro import logical, matching
+from messaging.languages.avro import logical, matching, steps
 from messaging.languages.avro.counterparts import Counterparts
-from messaging.languages.avro.decoder import Decode, Decoder, union_of
+from messaging.languages.avro.decoder import Decoder
 from messaging.languages.avro.matching import Type
 from messaging.languages.avro.scalars import MisfitError, definition, name_of, type_description
 from messaging.languages.avro.schema import PRIMITIVES, AvroSchema
+from messaging.languages.avro.source import Source
 
 _INT = {"type": "int"}
 _STRING = {"type": "string"}
@@ -81,25 +82,21 @@ class Copier:
 class _BranchDecoder(Decoder):
     """Decodes the value of a union as a pair of its branch's type and the value itself."""
 
-    def _of(self, written: Any, read: Any, schemas: tuple[AvroSchema, AvroSchema]) -> Decode:
+    def _of(self, written: Any, read: Any, schemas: tuple[AvroSchema, AvroSchema]) -> Source:
         """Unions are the same on both sides: the data is read with its own schema."""
         if not isinstance(written, list):
             return super()._of(written, read, schemas)
-        return union_of([_paired(branch, self._of(branch, branch, schemas)) for branch in written])
+        return steps.union([_paired(branch, self._of(branch, branch, schemas)) for branch in written])
 
-    def _scalar(self, written: Type, read: Type) -> Decode:
+    def _scalar(self, written: Type, read: Type) -> Source:
         """A UUID stays text: in capitals or without hyphens, it is another key."""
         if logical.family(written) == "uuid":
             return super()._scalar(_STRING, _STRING)
         return super()._scalar(written, read)
 
 
-def _paired(branch: Any, decode_value: Decode) -> Decode:
-    def decode(data: bytes, at: int) -> tuple[Any, int]:
-        value, at = decode_value(data, at)
-        return (branch, value), at
-
-    return decode
+def _paired(branch: Any, step: Source) -> Source:
+    return steps.converted(step, lambda value: (branch, value))
 
 
 def is_same_copy(wanted: Any, actual: Any) -> bool:

@@ -1,7 +1,7 @@
 """Encodes values as Avro data exactly: values that do not fit their type are refused, never converted.
 
-Each type becomes a function once, which is also faster than fastavro's writer. Fastavro would write true for
-"false", and choose the first record of a union with the same fields.
+Each record, array and map becomes one function. Fastavro would write true for "false", and choose
+the first record of a union with the same fields.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from itertools import islice
 from typing import Any
 
 from messaging.languages import time_limit
-from messaging.languages.avro import logical, scalars
+from messaging.languages.avro import common_cases, logical, scalars
 from messaging.languages.avro.defaults import Defaults
 from messaging.languages.avro.fit import Fit, fit_of, python_type
 from messaging.languages.avro.scalars import (
@@ -25,6 +25,7 @@ from messaging.languages.avro.scalars import (
     varint,
     write_integer,
 )
+from messaging.languages.avro.source import Lines, Source, Unrolling, function
 from messaging.languages.objects import Record
 
 _MOST_FAULTS = 100
@@ -32,6 +33,51 @@ _MOST_FAULTS = 100
 _LONGEST_NAME = 200
 _NAMING = (dict, tuple)
 _NOT_LISTS = (str, bytes, bytearray, memoryview, Mapping)
+_RECORD = """\
+def encode(out, value):
+    $check
+    faults = []
+    absent = 0
+    $fields
+    if faults or len(value) + absent > $count:
+        $refuse(value, faults)"""
+_FIELD = """\
+if $name in value:
+    part = value[$name]
+    try:
+        $encoding
+    except $misfit as error:
+        $on_misfit
+else:
+    absent += 1
+    $on_absence"""
+_ARRAY = """\
+def encode(out, value):
+    if type(value) is not list:
+        $check(value)
+    if len(value):
+        $write_integer(out, len(value))
+        for place, part in enumerate(value):
+            try:
+                $encoding
+            except $misfit as error:
+                raise $misfit(*error.at(place)) from None
+    out.append(0)"""
+_MAP = """\
+def encode(out, value):
+    if type(value) is not dict:
+        $check(value)
+    if len(value):
+        $write_integer(out, len(value))
+        for name, inner in value.items():
+            try:
+                part = name
+                $name_encoding
+                part = inner
+                $encoding
+            except $misfit as error:
+                raise $misfit(*error.at(str(name)[:$longest])) from None
+    out.append(0)"""
 
 
 class Encoder:
@@ -40,8 +86,15 @@ class Encoder:
     def __init__(self, named: Mapping[str, Any]) -> None:
         """``named`` are the named types by full name."""
         self._named = named
-        self._defaults = Defaults(named)
+        defaults = Defaults(named)
+        self._defaults = {
+            name: [defaults.of(field) for field in type_["fields"]]
+            for name, type_ in named.items()
+            if type_["type"] == "record"
+        }
+        """Encoded now: the rest is built at a record's first use, which may be in several threads at once."""
         self._known: dict[tuple[str, Fit], Encode] = {}
+        self._unrolling = Unrolling()
         self._fit = Fit.ANY
         """How well values must fit; stricter only while a union looks for its best branch."""
 
@@ -71,84 +124,113 @@ class Encoder:
         encoder._fit = fit  # noqa: SLF001 - a copy of itself
         return encoder
 
+    def _common_cases(self, type_: Any) -> list[common_cases.Case]:
+        """The values of a type that need no call of its function."""
+        if self._fit is not Fit.ANY:
+            return []
+        if isinstance(type_, list):
+            return common_cases.of_union([definition(branch, self._named) for branch in type_], self.of)
+        return common_cases.of_scalar(definition(type_, self._named))
+
+    def _encoding(self, type_: Any, encode: Encode) -> Source:
+        return common_cases.encoding(self._common_cases(type_), encode)
+
     def _record(self, type_: Mapping[str, Any]) -> Encode:
         names = [field["name"] for field in type_["fields"]]
-        parts: list[tuple[str, Encode, bytes | None]] = []
         is_trial = self._fit is not Fit.ANY
         known = frozenset(names)
         needed = {f["name"] for f in type_["fields"] if self._fit is Fit.COMPLETE or "default" not in f}
 
-        def encode(out: bytearray, value: Any) -> None:
-            is_mapping = type(value) is dict or isinstance(value, Mapping)
-            if is_trial and not (is_mapping and needed <= set(value) <= known):
+        def check_names(value: Any) -> None:
+            if not ((type(value) is dict or isinstance(value, Mapping)) and needed <= set(value) <= known):
                 raise MisfitError
-            if not is_mapping:
-                raise misfit(value, type_)
-            faults: list[tuple[str, str]] = []
-            written = 0
-            for name, encode_part, default in parts:
-                if name in value:
-                    written += 1
-                    try:
-                        encode_part(out, value[name])
-                    except MisfitError as error:
-                        if is_trial:
-                            raise
-                        faults += error.at(name)
-                elif default is None:
-                    faults.append((name, "is missing"))
-                else:
-                    out += default
-            if written < len(value):
-                unknown = (str(name)[:_LONGEST_NAME] for name in value if name not in names)
-                faults += [(name, _unknown(name, names)) for name in islice(unknown, _MOST_FAULTS)]
+
+        def refuse(value: Any, faults: list[tuple[str, str]]) -> None:
+            unknown = (str(name)[:_LONGEST_NAME] for name in value if name not in names)
+            faults += [(name, _unknown(name, names)) for name in islice(unknown, _MOST_FAULTS)]
             if faults:
                 time_limit.check()
                 raise MisfitError(*faults[:_MOST_FAULTS])
 
-        # cached before its fields are compiled, since they may contain the record itself
-        self._known[type_["name"], self._fit] = encode
-        for field in type_["fields"]:
-            parts.append((field["name"], self.of(field["type"]), self._defaults.of(field)))  # noqa: PERF401
-        return encode
+        def source() -> Source:
+            check = (
+                Source("$check(value)", check=check_names)
+                if is_trial
+                else Source("if type(value) is not dict:\n    $check(value)", check=_mapping_check(type_))
+            )
+            return Source(_RECORD, check=check, fields=self._fields(type_), count=len(names), refuse=refuse)
+
+        return self._known.setdefault((type_["name"], self._fit), function(source))
+
+    def _fields(self, record: Mapping[str, Any]) -> Source:
+        """The statements for a record's fields."""
+        types = [field["type"] for field in record["fields"]]
+        names = [field["name"] for field in record["fields"]]
+        parts = list(zip(names, map(self.of, types), self._defaults[record["name"]], strict=True))
+        is_trial = self._fit is not Fit.ANY
+
+        def field(name: str | Source, encoding: Source, on_absence: Source) -> Source:
+            on_misfit = Source("raise" if is_trial else "faults += error.at($name)", name=name)
+            return Source(
+                _FIELD,
+                name=name,
+                encoding=encoding,
+                misfit=MisfitError,
+                on_misfit=on_misfit,
+                on_absence=on_absence,
+            )
+
+        def absence(name: str | Source, default: bytes | Source | None) -> Source:
+            template = "faults.append(($name, 'is missing'))" if default is None else "out += $default"
+            return Source(template, name=name, default=default)
+
+        if not is_trial and self._unrolling.take(len(parts)):
+            return Lines(
+                [
+                    field(name, self._encoding(type_, encode), absence(name, default))
+                    for type_, (name, encode, default) in zip(types, parts, strict=True)
+                ]
+            )
+        each_name = Source("name")
+        either = Source(
+            "if default is None:\n    $missing\nelse:\n    $default",
+            missing=absence(each_name, None),
+            default=absence(each_name, Source("default")),
+        )
+        each_field = field(each_name, Source("encode_part(out, part)"), either)
+        return Source("for name, encode_part, default in $parts:\n    $field", parts=parts, field=each_field)
 
     def _array(self, type_: Mapping[str, Any]) -> Encode:
         encode_item = self.of(type_["items"])
 
-        def encode(out: bytearray, value: Any) -> None:
-            if type(value) is not list and (
-                isinstance(value, _NOT_LISTS) or not isinstance(value, Collection)
-            ):
+        def check(value: Any) -> None:
+            if isinstance(value, _NOT_LISTS) or not isinstance(value, Collection):
                 raise misfit(value, type_)
-            if len(value):
-                write_integer(out, len(value))
-                for number, item in enumerate(value):
-                    try:
-                        encode_item(out, item)
-                    except MisfitError as error:
-                        raise MisfitError(*error.at(number)) from None
-            out.append(0)
 
-        return encode
+        return function(
+            lambda: Source(
+                _ARRAY,
+                check=check,
+                write_integer=write_integer,
+                encoding=self._encoding(type_["items"], encode_item),
+                misfit=MisfitError,
+            )
+        )
 
     def _map(self, type_: Mapping[str, Any]) -> Encode:
         encode_name = self.of("string")
         encode_value = self.of(type_["values"])
-
-        def encode(out: bytearray, value: Any) -> None:
-            if type(value) is not dict and not isinstance(value, Mapping):
-                raise misfit(value, type_)
-            if len(value):
-                write_integer(out, len(value))
-                for name, inner in value.items():
-                    try:
-                        encode_name(out, name)
-                        encode_value(out, inner)
-                    except MisfitError as error:
-                        raise MisfitError(*error.at(str(name)[:_LONGEST_NAME])) from None
-            out.append(0)
-
-        return encode
+        return function(
+            lambda: Source(
+                _MAP,
+                check=_mapping_check(type_),
+                write_integer=write_integer,
+                name_encoding=self._encoding("string", encode_name),
+                encoding=self._encoding(type_["values"], encode_value),
+                misfit=MisfitError,
+                longest=_LONGEST_NAME,
+            )
+        )
 
     def _branch_finder(self, types: list[Any]) -> Callable[[Any], tuple[str, Any]]:
         """The function that finds the branch that a value names, as `named_branch` does."""
@@ -230,6 +312,14 @@ def named_branch(value: Any, names: Container[str], named: Mapping[str, Any]) ->
         if name in names and named.get(name, {}).get("type") == "record":
             return name, inner
     return "", value
+
+
+def _mapping_check(type_: Mapping[str, Any]) -> Callable[[Any], None]:
+    def check(value: Any) -> None:
+        if not isinstance(value, (dict, Mapping)):
+            raise misfit(value, type_)
+
+    return check
 
 
 def _strict(fit_of_value: Callable[[Any], Fit], needed: Fit, encode: Encode) -> Encode:

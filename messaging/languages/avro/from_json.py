@@ -6,6 +6,7 @@ from datetime import UTC, datetime, time, timedelta
 from typing import Any
 
 from messaging.languages.avro import scalars
+from messaging.languages.avro.common_cases import Case
 from messaging.languages.avro.encoder import Encoder, prepared
 from messaging.languages.avro.logical import logical_type
 from messaging.languages.avro.scalars import Encode, MisfitError, branch_numbers, misfit, name_of, varint
@@ -66,6 +67,9 @@ class AvroJsonEncoder(Encoder):
 
     def _defined(self, type_: Mapping[str, Any]) -> Encode:
         return scalars.binary(type_) if scalars.is_decimal(type_) else super()._defined(type_)
+
+    def _common_cases(self, type_: Any) -> list[Case]:
+        return [] if isinstance(type_, list) else super()._common_cases(type_)
 
     def _union(self, types: list[Any]) -> Encode:
         branches = [(varint(number), self.of(type_)) for number, type_ in enumerate(types)]

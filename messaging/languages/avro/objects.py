@@ -1,7 +1,7 @@
 """Gives each unpacked object the form that its Avro type takes. Pure."""
 
 from collections.abc import Mapping
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from messaging.languages.avro.encoder import Encoder, named_branch
@@ -16,6 +16,10 @@ class AvroObjects:
     def __init__(self, named: Mapping[str, Any]) -> None:
         self._named = named
         self._encoders: dict[int, Encode] = {}
+
+    @cached_property
+    def _encoder(self) -> Encoder:
+        return Encoder(self._named)
 
     def plain(self, type_: Any, value: Any, path: str = "") -> Any:
         """The value without objects. Raises a WireError if an object's branch of a union is undecided."""
@@ -74,7 +78,7 @@ class AvroObjects:
 
     def _encoded(self, type_: Any, value: Any) -> bytearray | None:
         if id(type_) not in self._encoders:  # the schema keeps its types alive
-            self._encoders[id(type_)] = Encoder(self._named).of(type_)
+            self._encoders[id(type_)] = self._encoder.of(type_)
         data = bytearray()
         try:
             self._encoders[id(type_)](data, value)

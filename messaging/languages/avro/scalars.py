@@ -23,6 +23,10 @@ _INTEGER = re.compile(r"[+-]?\d+", re.ASCII)
 _DIGITS = bytes.maketrans(bytes(range(10)), b"0123456789")
 _ONE_BYTE = 64
 """Smaller lengths take one byte, and are written without a call."""
+_LONG = 2**28
+"""From here on, as for a timestamp, spreading all bits at once is faster than a loop."""
+_MORE_BITS = [int.from_bytes(b"\x80" * (size - 1)) for size in range(11)]
+"""For each size of an integer, the bits that say that another byte follows."""
 _LONGEST_SHOWN = 100
 _EARLIEST_NS = 10**17
 """March 1973. A smaller number with a fraction is no time in its field's unit: it may be seconds."""
@@ -101,11 +105,20 @@ def varint(number: int) -> bytes:
 
 def write_integer(out: bytearray, number: int) -> None:
     """Appends an integer of at most 64 bits."""
-    rest = (number << 1) ^ (number >> 63)
-    while rest > 0x7F:  # noqa: PLR2004 - seven bits in each byte, and one that says whether more follow
-        out.append(rest & 0x7F | 0x80)
-        rest >>= 7
-    out.append(rest)
+    rest = number + number if number >= 0 else ~(number + number)
+    if rest < _LONG:
+        while rest > 0x7F:  # noqa: PLR2004 - seven bits in each byte, and one that says whether more follow
+            out.append(rest & 0x7F | 0x80)
+            rest >>= 7
+        out.append(rest)
+        return
+    size = (rest.bit_length() + 6) // 7
+    rest += (rest >> 28) * (2**32 - 2**28)  # moves groups of 28 bits apart, then those of 14, then of 7
+    if size > 8:  # noqa: PLR2004
+        rest += (rest >> 60) * (2**64 - 2**60)
+    rest += (rest & 0x0FFFC000_0FFFC000) * 3
+    rest += rest & 0x3F80_3F80_3F80_3F80_3F80
+    out += (rest | _MORE_BITS[size]).to_bytes(size, "little")
 
 
 def constant(type_: Mapping[str, Any]) -> Encode:
@@ -123,6 +136,7 @@ def constant(type_: Mapping[str, Any]) -> Encode:
 def integer(type_: Mapping[str, Any]) -> Encode:
     """Encodes int and long. Fractions are refused, but a timestamp is cut to its unit, like a datetime."""
     end = 2**31 if type_["type"] == "int" else 2**63
+    start = -end
     earliest = _EARLIEST_NS // unit_of(type_) if family(type_).endswith("timestamp") else end
 
     def encode(out: bytearray, value: Any) -> None:
@@ -137,7 +151,7 @@ def integer(type_: Mapping[str, Any]) -> Encode:
                 raise misfit(value, type_) from None
             except ValueError as reason:
                 raise misfit(value, type_, f": {reason}") from None
-        if not -end <= value < end:
+        if not start <= value < end:
             raise misfit(value, type_)
         write_integer(out, value)
 
@@ -176,6 +190,8 @@ def floating(type_: Mapping[str, Any]) -> Encode:
 
 def _as_float(value: Any) -> Any:
     """Raises an OverflowError for a finite number that would become infinite, or another integer."""
+    if type(value) is int and abs(value) <= EXACT_BELOW:
+        return value
     if is_lost_in_double(Decimal(value) if isinstance(value, str) and _INTEGER.fullmatch(value) else value):
         raise OverflowError
     number = float(value) if isinstance(value, str | Decimal) else value

@@ -1,0 +1,223 @@
+"""The steps that decode Avro's scalars, unions, arrays and maps. Pure.
+
+A step is source that reads `value` from `data` at the position `at`, and moves `at` behind it. That may be
+past the end of the data.
+"""
+
+import struct
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from messaging.errors import ResolutionError
+from messaging.languages.avro.matching import Type
+from messaging.languages.avro.source import Lines, Source, function
+
+type Decode = Callable[[bytes, int], tuple[Any, int]]
+"""Returns the value at a position, and where it ends."""
+
+_FLOAT_BITS = 24
+_MOST_BRANCHES = 4
+"""How many branches of a union are decoded in place."""
+_ONE_BYTE = tuple((byte >> 1) ^ -(byte & 1) for byte in range(128))
+"""The integers that take one byte."""
+_BLOCKS = """\
+def decode(data, at):
+    items = $empty
+    while True:
+        count = data[at]
+        if count & 0x81:
+            count, at = $block(data, at)
+        else:
+            count >>= 1
+            at += 1
+        if not count:
+            return items, at
+        $check
+        for _ in range(count):
+            $item"""
+
+
+class Call(Source):
+    """A step that calls a function."""
+
+    __slots__ = ("decode", "in_place")
+
+    def __init__(self, decode: Decode, in_place: Source | None = None) -> None:
+        """`in_place` has the function's own statements, if the loop of an array or a map may hold them."""
+        super().__init__("value, at = $decode(data, at)", decode=decode)
+        self.decode = decode
+        self.in_place = in_place
+
+
+def as_function(step: Source) -> Decode:
+    """Returns the function that takes one step."""
+    if isinstance(step, Call):
+        return step.decode
+    return _SHARED.get(step) or _function(step)
+
+
+def _function(step: Source) -> Decode:
+    return function(lambda: Source("def decode(data, at):\n    $step\n    return value, at", step=step))
+
+
+def scalar(written: Type, read: Type) -> Source:
+    """Decodes a primitive type or a fixed, and promotes it to the reader's."""
+    kind = written["type"]
+    if kind == "fixed":
+        return Source("value = data[at : at + $size]\nat += $size", size=written["size"])
+    return _PROMOTED.get((kind, read["type"])) or _PLAIN[kind]
+
+
+def converted(step: Source, convert: Callable[[Any], Any]) -> Source:
+    """Converts the value of a step."""
+    if isinstance(step, Call):
+        return Call(as_function(Lines([step, Source("value = $convert(value)", convert=convert)])))
+    return Source("$step\nvalue = $convert(value)", step=step, convert=convert)
+
+
+def failing(reason: str) -> Source:
+    """Raises: mismatched types fail only the messages that have such a value."""
+    return Source("raise $error($reason)", error=ResolutionError, reason=reason)
+
+
+def union(branches: Sequence[Source]) -> Source:
+    """Decodes the number of a union's branch, then the value of that branch."""
+    functions = [as_function(branch) for branch in branches]
+
+    def decode(data: bytes, at: int) -> tuple[Any, int]:
+        if not data[at] & 0x81 and data[at] >> 1 < len(functions):  # its number takes one byte
+            return functions[data[at] >> 1](data, at + 1)
+        number, at = _integer(data, at)
+        if not 0 <= number < len(functions):
+            raise ValueError(f"a union has no branch {number}")
+        return functions[number](data, at)
+
+    step: Source = Call(decode)
+    for number, branch in reversed(list(enumerate(branches[:_MOST_BRANCHES]))):
+        if not isinstance(branch, Call):  # each level of a value takes as much of the stack as in the encoder
+            template = "if data[at] == $byte:\n    at += 1\n    $branch\nelse:\n    $others"
+            step = Source(template, byte=number * 2, branch=branch, others=step)
+    return step
+
+
+def array(item: Source, *, is_empty: bool) -> Source:
+    """Decodes an array. `is_empty` says that its items take no bytes."""
+    check = Source("" if is_empty else "if count > len(data) - at:\n    raise EOFError")
+    return _blocks(Source("[]"), check, Source("$item\nitems.append(value)", item=_in_loop(item)))
+
+
+def mapping(value: Source) -> Source:
+    """Decodes a map."""
+    item = Source("$name\nkey = value\n$value\nitems[key] = value", name=_STRING, value=_in_loop(value))
+    return _blocks(Source("{}"), Source(""), item)
+
+
+def enum(written: Type, read: Type) -> Source:
+    """Decodes a symbol, or the reader's default for one that it lacks."""
+    known = set(read["symbols"])
+    symbols = [symbol if symbol in known else read.get("default") for symbol in written["symbols"]]
+    readable = {number: symbol for number, symbol in enumerate(symbols) if symbol is not None}
+
+    def refusal(number: int) -> Exception:
+        if not 0 <= number < len(symbols):
+            return ValueError(f"the enum {written['name']} has no symbol {number}")
+        return ResolutionError(f"the enum {read['name']} has no symbol {written['symbols'][number]}")
+
+    template = "$number\nif value not in $symbols:\n    raise $refusal(value)\nvalue = $symbols[value]"
+    return Source(template, number=_INTEGER, symbols=readable, refusal=refusal)
+
+
+def _in_loop(step: Source) -> Source:
+    return step.in_place if isinstance(step, Call) and step.in_place else step
+
+
+def _blocks(empty: Source, check: Source, item: Source) -> Source:
+    return Call(function(lambda: Source(_BLOCKS, empty=empty, block=_block, check=check, item=item)))
+
+
+def _block(data: bytes, at: int) -> tuple[int, int]:
+    """The number of items in the next block of an array or a map; a negative one is followed by a size."""
+    count, at = _integer(data, at)
+    return (count, at) if count >= 0 else (-count, _integer(data, at)[1])
+
+
+def _integer(data: bytes, at: int) -> tuple[int, int]:
+    rest = data[at]
+    if rest > 0x7F:  # noqa: PLR2004 - seven bits in each byte, and one that says whether more follow
+        rest -= 0x80
+        for weight in (2**7, 2**14, 2**21, 2**28, 2**35, 2**42, 2**49, 2**56, 2**63):
+            at += 1
+            byte = data[at]
+            if byte < 0x80:  # noqa: PLR2004
+                rest += byte * weight
+                break
+            rest += (byte - 0x80) * weight
+        if byte > 0x7F or rest >= 2**64:  # noqa: PLR2004
+            raise ValueError("a number has more than 64 bits")
+    return ~(rest >> 1) if rest & 1 else rest >> 1, at + 1
+
+
+def _bytes(data: bytes, at: int) -> tuple[bytes, int]:
+    size, at = _integer(data, at)
+    if not 0 <= size <= len(data) - at:
+        raise EOFError
+    return data[at : at + size], at + size
+
+
+def _floating(layout: str) -> Source:
+    unpack = struct.Struct(layout).unpack_from
+    return Source("(value,) = $unpack(data, at)\nat += $size", unpack=unpack, size=struct.calcsize(layout))
+
+
+def _as_float(number: int) -> float:
+    """The nearest 32-bit float. Converting through a double would round a long twice."""
+    step = 1 << max(abs(number).bit_length() - _FLOAT_BITS, 0)
+    steps, rest = divmod(number, step)
+    return float((steps + (2 * rest + steps % 2 > step)) * step)
+
+
+_INTEGER = Source(
+    """\
+value = data[at]
+if value < 128:
+    value = $one_byte[value]
+    at += 1
+elif (high := data[at + 1]) < 128:
+    value = $one_byte[value - 128] + (-64 * high if value & 1 else 64 * high)
+    at += 2
+else:
+    value, at = $integer(data, at)""",
+    one_byte=_ONE_BYTE,
+    integer=_integer,
+)
+_BYTES = Source("value, at = $bytes(data, at)", bytes=_bytes)
+_STRING = Source(
+    """\
+size = $sizes[data[at]]
+if size < 0:
+    $bytes
+    value = value.decode()
+else:
+    start = at + 1
+    at = start + size
+    value = data[start:at].decode()""",
+    sizes=_ONE_BYTE + (-1,) * 128,
+    bytes=_BYTES,
+)
+_PLAIN: Mapping[str, Source] = {
+    "null": Source("value = None"),
+    "boolean": Source("value = data[at] != 0\nat += 1"),
+    "int": _INTEGER,
+    "long": _INTEGER,
+    "float": _floating("<f"),
+    "double": _floating("<d"),
+    "bytes": _BYTES,
+    "string": _STRING,
+}
+_PROMOTED: Mapping[tuple[str, str], Source] = {
+    **{(kind, "float"): converted(_INTEGER, _as_float) for kind in ("int", "long")},
+    **{(kind, "double"): converted(_INTEGER, float) for kind in ("int", "long")},
+    ("string", "bytes"): _BYTES,
+    ("bytes", "string"): converted(_BYTES, lambda data: data.decode(errors="replace")),
+}
+_SHARED = {step: _function(step) for step in _PLAIN.values()}
