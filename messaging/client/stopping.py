@@ -20,12 +20,16 @@ class Stop:
         """`timeout` is the time for the handler's current calls."""
         self._timeout = timeout
         self._handlers_until = math.inf
+        self._has_begun = False
         self.requested = threading.Event()
 
     def request(self) -> None:
         """Starts the time, unless it runs already."""
-        self._handlers_until = min(self._handlers_until, time.monotonic() + self._timeout)
-        self.requested.set()
+        # Only once: a second signal may interrupt `set` while that holds the event's lock.
+        if not self._has_begun:
+            self._has_begun = True
+            self._handlers_until = time.monotonic() + self._timeout
+            self.requested.set()
 
     @property
     def waits_for_handlers(self) -> bool:
