@@ -12,7 +12,9 @@ from messaging.errors import CommandError
 from messaging.texts.text import read_text, root_cause, short_list, shown
 
 _NAME_HEADINGS = ("name", "device", "devicename", "deviceid", "clientid", "id")
-"""The first of these that a file has is the column of the names."""
+"""The headings of the column with the names."""
+_LONE_HEADINGS = ("serial", "serialnumber", "mac", "macaddress", "deveui", "uuid", "sensor", "sensorid")
+"""These count as well in a file with one column."""
 _FILTER_HEADINGS = ("publish", "subscribe")
 _SEPARATORS = ",;\t"
 _EXCEL_HINT = re.compile(r"sep=(.)\r?\n", re.IGNORECASE)
@@ -104,10 +106,15 @@ def _devices(rows: Iterator[tuple[int, list[str]]]) -> Iterator[tuple[int, Named
     if not (first := next(rows, None)):
         return
     headings = [re.sub(r"[\s_-]", "", cell.lower()) for cell in first[1]]
-    name_column = next((headings.index(word) for word in _NAME_HEADINGS if word in headings), None)
-    if name_column is None:
+    known = _NAME_HEADINGS if any(headings[1:]) else _NAME_HEADINGS + _LONE_HEADINGS
+    name_columns = [column for column, heading in enumerate(headings) if heading in known]
+    if not name_columns:
         yield from map(_only_name, (first, *rows))
         return
+    if len(name_columns) > 1:
+        both = " and ".join(shown(first[1][column]) for column in name_columns)
+        raise ValueError(f"the columns {both} could each have the devices' names. Rename all but one")
+    name_column = name_columns[0]
     filter_columns = [headings.index(word) if word in headings else None for word in _FILTER_HEADINGS]
     for line, cells in rows:
         if any(cells[len(headings) :]):

@@ -26,7 +26,8 @@ def read(tmp_path):
         "s-1\r007\r",
         "s-1,,\n007,,\n,,\n",
         "Name\ns-1\n007\n",
-        'ID,"Place; floor; room",Device name\n1,"Köln, Dom",s-1\n2,,"007"\n',
+        "Serial number\ns-1\n007\n",
+        'Row,"Place; floor; room",Device name\n1,"Köln, Dom",s-1\n2,,"007"\n',
         ";\nOrt;Device_ID\nKöln, Dom;s-1\n;\nBonn;007\n",
         "sep=|\r\nplace|name\r\nKöln|s-1\r\nBonn|007\r\n",
         "name\tplace\ns-1\tKöln\n007\n",
@@ -57,12 +58,13 @@ def test_all_faults_are_named_with_their_lines(read):
     ("text", "encoding", "cause"),
     [
         ("name\n\n", "utf-8", "names no device"),
+        ("Device ID,Name\nd-1,Kitchen\n", "utf-8", "Device ID.* and .*Name"),
         ("serial,place\n1,Bonn\n", "utf-8", "heading `name`"),
         ("name\ns-1,s-2\n", "utf-8", "more cells"),
         ("name,place\ns-1,Köln\n", "cp1252", "UTF-8"),
         ("s\n" * (names.MOST_DEVICES + 1), "utf-8", "Split it"),
     ],
-    ids=["empty", "no-heading", "cells", "encoding", "too-many"],
+    ids=["empty", "two-headings", "no-heading", "cells", "encoding", "too-many"],
 )
 def test_a_file_that_cannot_be_understood_is_refused_with_the_cause(read, text, encoding, cause):
     with pytest.raises(CommandError, match=cause):
