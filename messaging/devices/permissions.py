@@ -36,6 +36,14 @@ class BrokerUser(NamedTuple):
     """That of its permissions; empty if it cannot connect."""
 
 
+class Session(NamedTuple):
+    """What a login's session may have subscribed to, and where the broker keeps that session."""
+
+    login: str
+    subscribe: str
+    queues: tuple[str, ...]
+
+
 def session_queues(name: str) -> tuple[str, ...]:
     """Returns the queues in which RabbitMQ keeps the session of a client id, and its delayed will."""
     return f"mqtt-subscription-{name}qos0", f"mqtt-subscription-{name}qos1", f"mqtt-will-{name}"
@@ -78,6 +86,8 @@ class Differences:
     """Only the broker has their revocation, because Kafka was down."""
     strangers: tuple[str, ...]
     """They can connect, but the list lacks them. It may have been lost, so they are not removed unasked."""
+    sessions: tuple[Session, ...] = ()
+    """Those of all logins. One may date from before the logins, or from wider rights."""
 
     @property
     def can_be_settled(self) -> bool:
@@ -104,4 +114,8 @@ def compare(devices: DeviceList, users: Mapping[str, BrokerUser], patterns: Stre
         ),
         to_record=tuple(login for login in devices.active if login in merged.revoked),
         strangers=tuple(sorted(connecting.keys() - merged.logins.keys() - merged.revoked)),
+        sessions=tuple(
+            Session(login, wanted[entry.name].subscribe, session_queues(entry.name))
+            for login, entry in merged.active.items()
+        ),
     )

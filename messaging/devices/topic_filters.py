@@ -47,8 +47,14 @@ class StreamPatterns:
         for pattern in self._filled_by(name).values():
             publish.append(_fill(pattern.text, name))
             below = _fill(_below_name(pattern).text, name)
-            is_shared = any(_reaches_others(below, name, rival) for rival in self._rivals[pattern])
-            subscribe.append(publish[-1] if is_shared else below)
+            rivals = self._rivals[pattern]
+            if not any(_reaches_others(below, name, rival) for rival in rivals):
+                subscribe.append(below)
+                continue
+            subscribe.append(publish[-1])
+            next_level = f"{below.removesuffix('#')}+"
+            if not any(_reaches_others(next_level, name, rival) for rival in rivals):
+                subscribe.append(next_level)
         return Filters(
             _once((*publish, *(text.replace(NAME, name) for text in given.publish))),
             _once((*subscribe, *(text.replace(NAME, name) for text in given.subscribe))),
@@ -82,11 +88,13 @@ class StreamPatterns:
 
     def _overlapping(self, own: Pattern) -> Iterator[Pattern]:
         for other in self._patterns.values():
-            # What lies below a longer name, such as its commands, is not a shorter name's either.
-            theirs = _below_name(other) if len(other.names) > len(own.names) else other
-            is_same_place = other.names and _places(_below_name(other)) == _places(_below_name(own))
-            if not is_same_place and _below_name(own).overlaps(theirs):
-                yield theirs
+            if other.names and _places(other) == _places(own):
+                continue
+            theirs = [other]
+            if len(other.names) > len(own.names):
+                # What lies below a longer name, such as its commands, is not a shorter name's either.
+                theirs.append(Pattern(f"{_below_name(other).text.removesuffix('#')}+/#"))
+            yield from filter(_below_name(own).overlaps, theirs)
 
 
 def _places(pattern: Pattern) -> list[int]:

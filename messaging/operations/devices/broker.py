@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from messaging.devices import names
-from messaging.devices.permissions import BrokerUser, Permissions
+from messaging.devices.permissions import BrokerUser, Permissions, Session
 from messaging.docker.commands import TIMED_OUT, run_in
 from messaging.docker.docker_engine import connected
 from messaging.docker.files import put_files
@@ -42,12 +42,15 @@ maps:from_list([{User, [IsRevoked(Tags), Digest(User)]}
 """
 
 # Each change waits for the disk, so many run at once. Topic permissions come before the permission to
-# connect: a user without them may use all topics.
+# connect: a user without them may use all topics. RabbitMQ checks a subscription only when it is made, so
+# Prune deletes sessions with forbidden ones: before a device can resume its session, and again for those that
+# were made meanwhile.
 _CHANGE = """
 {ok, Text} = file:read_file(File),
 ok = file:delete(File),
 #{<<"admit">> := Admitted, <<"revoke">> := Revoked, <<"suspend">> := Suspended,
-  <<"disconnect">> := Disconnected, <<"queues">> := Queues} = rabbit_json:decode(Text),
+  <<"disconnect">> := Disconnected, <<"queues">> := Queues, <<"sessions">> := Sessions} =
+    rabbit_json:decode(Text),
 Users = rabbit_auth_backend_internal, Host = <<"/">>, By = <<"messaging">>,
 Each = fun(Act, Items) ->
     Shares = maps:groups_from_list(fun(Item) -> erlang:phash2(Item, 64) end, Items),
@@ -88,11 +91,22 @@ Delete = fun(Name) ->
         _ -> ok
     end
 end,
+Prune = fun() ->
+    Bindings = rabbit_binding:list_for_source(rabbit_misc:r(Host, exchange, <<"amq.topic">>)),
+    Keys = maps:groups_from_list(fun({binding, _, _, {resource, _, _, Name}, _}) -> Name end,
+                                 fun({binding, _, Key, _, _}) -> Key end, Bindings),
+    Forbidden = [{User, Name} || [User, Allowed, Names] <- Sessions, Name <- Names,
+                                 Key <- maps:get(Name, Keys, []), re:run(Key, Allowed) =:= nomatch],
+    Disconnect(maps:from_list(Forbidden), 10),
+    Each(Delete, lists:usort([Name || {_, Name} <- Forbidden]))
+end,
 global:trans({messaging_devices, self()}, fun() ->
     Each(Revoke, Revoked),
     Each(Suspend, Suspended),
     Disconnect(maps:from_keys(Revoked ++ Suspended, true), 10),
+    Prune(),
     Each(Admit, Admitted),
+    Prune(),
     Disconnect(maps:from_keys(Disconnected, true), 10),
     Each(Delete, Queues)
 end, [node()]),
@@ -130,10 +144,12 @@ class Broker:
         suspend: Collection[str] = (),
         disconnect: Collection[str] = (),
         queues: Collection[str] = (),
+        sessions: Collection[Session] = (),
     ) -> None:
         """Changes users and deletes `queues`. Unlike a revoked user, a suspended one can be admitted again.
 
-        Both are disconnected. The broker finishes the change even if this process is killed.
+        Both are disconnected, and so are those of `sessions` that have a forbidden subscription, which
+        ends the session. The broker finishes the change even if this process is killed.
         """
         work = {
             "admit": [[login, *permissions] for login, permissions in (admit or {}).items()],
@@ -141,6 +157,7 @@ class Broker:
             "suspend": [*suspend],
             "disconnect": [*disconnect],
             "queues": [*queues],
+            "sessions": [*sessions],
         }
         if any(work.values()):
             name = f"devices-{secrets.token_hex(8)}.json"

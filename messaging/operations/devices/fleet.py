@@ -95,6 +95,7 @@ class Fleet:
                 queues=[
                     queue for name in {*revoked, *new_sessions} for queue in permissions.session_queues(name)
                 ],
+                sessions=differences.sessions,
             )
             topic.write(cluster, map(records.revocation, differences.to_record))
             # Another command may have written meanwhile, and this one may have undone its permissions.

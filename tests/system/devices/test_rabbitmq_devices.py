@@ -16,6 +16,7 @@ from paho.mqtt.client import MQTTv5
 
 from messaging.backup.store import Location, Store
 from messaging.conventions.naming import DEVICES_TOPIC
+from messaging.devices import rabbit_rules
 from tests.support import devices, harness
 from tests.support.device_logins import SecuredBroker
 
@@ -162,6 +163,31 @@ def test_a_connected_device_loses_a_filter_at_once(site):
             device.wait(lambda: False)
     assert not site.broker.subscribes("plug", "cmnd/plug/#")
     assert "plugqos1" not in site.workspace.execute("rabbitmq-dev", "rabbitmqctl", "list_queues")
+
+
+def test_a_session_with_a_forbidden_subscription_ends_and_others_stay(site):
+    """As one from before the logins, or from before a pattern took some of the device's topics."""
+    site.device("add", "wide", "narrow")
+    for name in ("wide", "narrow"):
+        with site.broker.connect(name, clean_session=False) as device:
+            device.subscribe(f"devices/{name}/commands")
+    everything = {
+        "vhost": "/",
+        "source": "amq.topic",
+        "destination": "mqtt-subscription-wideqos1",
+        "destination_type": "queue",
+        "routing_key": rabbit_rules.routing_key("#"),
+        "arguments": {},
+    }
+    bind = 'echo "$1" >/tmp/bind.json && rabbitmqctl import_definitions /tmp/bind.json'
+    site.workspace.execute("rabbitmq-dev", "sh", "-c", bind, "sh", json.dumps({"bindings": [everything]}))
+
+    site.device("sync")
+
+    queues = site.workspace.execute("rabbitmq-dev", "rabbitmqctl", "list_queues")
+    assert "wideqos1" not in queues
+    assert "narrowqos1" in queues
+    site.device("revoke", "wide", "narrow", "--yes")
 
 
 def test_a_revoked_device_is_disconnected_and_its_keys_stay_useless(site):

@@ -66,6 +66,7 @@ def test_a_name_fills_only_patterns_with_as_many_names():
     [
         ("s", "devices/{site}/{id}/data", "devices/s/1/data"),
         ("s", "devices/{site}/{id}/data", "devices/s/1/commands"),
+        ("s", "devices/{site}/{id}", "devices/s/1"),
         ("s/readings", "devices/{site}/{id}/data", "devices/s/readings"),
         ("all", "devices/all/alerts", "devices/all/alerts"),
         ("devices", "{id}/status", "devices/s/readings"),
@@ -77,7 +78,7 @@ def test_subscribing_below_a_name_never_reaches_other_devices(name, other_patter
 
 
 def test_other_patterns_cost_a_device_no_commands_of_its_own():
-    others = "devices/{id}/state", "{id}/status", "devices/all/alerts"
+    others = "devices/{id}/state", "{id}/status", "devices/all/alerts", "devices/{site}/{id}/data"
 
     assert allows("subscribe", "s", "devices/s/commands", READINGS, *others)
 
