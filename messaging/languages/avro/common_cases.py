@@ -1,27 +1,21 @@
 """The most common values of each type, which are encoded in place. Pure.
 
-A case never refuses a value: all that no case takes goes to the type's function, which has the checks.
+A case appends the value `part` to `out`, and never refuses it. All that no case takes goes to the type's
+function, which has the checks.
 """
 
 import struct
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 from messaging.languages.avro.fit import python_type
 from messaging.languages.avro.logical import logical_type
 from messaging.languages.avro.scalars import Encode, varint
-from messaging.languages.avro.source import Lines, Source
+from messaging.languages.avro.source import Case, Source
 
 _MOST_BRANCHES = 8
 """In a larger union, only null is encoded in place."""
-
-
-class Case(NamedTuple):
-    """A condition on `part`, and the statements that append such a value to `out`."""
-
-    condition: Source
-    statements: Source
 
 
 _NULL = Source("part is None")
@@ -85,20 +79,6 @@ def of_union(branches: Sequence[Mapping[str, Any]], encoder_of: Callable[[Any], 
                 for condition, statements in of_scalar(branch)
             ]
     return cases
-
-
-def encoding(cases: Sequence[Case], encode: Encode) -> Source:
-    """Returns the statements that append `part` to `out`, by a case or else with `encode`."""
-    call = Source("$encode(out, part)", encode=encode)
-    tests = [
-        Source(
-            "$keyword $condition:\n    $statements",
-            keyword=Source("elif" if number else "if"),
-            **case._asdict(),
-        )
-        for number, case in enumerate(cases)
-    ]
-    return Lines([*tests, Source("else:\n    $call", call=call)]) if cases else call
 
 
 def _in_branch(index: bytes, encode_branch: Encode) -> Encode:

@@ -25,7 +25,7 @@ from messaging.languages.avro.scalars import (
     varint,
     write_integer,
 )
-from messaging.languages.avro.source import Lines, Source, Unrolling, function
+from messaging.languages.avro.source import Case, Lines, Source, Unrolling, first_of, function
 from messaging.languages.objects import Record
 
 _MOST_FAULTS = 100
@@ -124,7 +124,7 @@ class Encoder:
         encoder._fit = fit  # noqa: SLF001 - a copy of itself
         return encoder
 
-    def _common_cases(self, type_: Any) -> list[common_cases.Case]:
+    def _common_cases(self, type_: Any) -> list[Case]:
         """The values of a type that need no call of its function."""
         if self._fit is not Fit.ANY:
             return []
@@ -133,7 +133,7 @@ class Encoder:
         return common_cases.of_scalar(definition(type_, self._named))
 
     def _encoding(self, type_: Any, encode: Encode) -> Source:
-        return common_cases.encoding(self._common_cases(type_), encode)
+        return first_of(self._common_cases(type_), Source("$encode(out, part)", encode=encode))
 
     def _record(self, type_: Mapping[str, Any]) -> Encode:
         names = [field["name"] for field in type_["fields"]]

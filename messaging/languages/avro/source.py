@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Sequence
 from functools import lru_cache
 from types import CodeType, FunctionType
-from typing import Any, LiteralString
+from typing import Any, LiteralString, NamedTuple
 
 MOST_UNROLLED = 400
 """How many fields of a schema get lines of their own. Each takes about 0.2 ms to compile."""
@@ -63,6 +63,25 @@ class Later(Source):
     def text(self, constants: dict[str, object]) -> str:
         """Builds the source, and returns its code."""
         return self._build().text(constants)
+
+
+class Case(NamedTuple):
+    """A condition, and the statements that follow from it."""
+
+    condition: Source
+    statements: Source
+
+
+def first_of(cases: Sequence[Case], otherwise: Source) -> Source:
+    """Returns the statements of the first case whose condition holds, or else `otherwise`."""
+    tests = [
+        Source(
+            "elif $condition:\n    $statements" if number else "if $condition:\n    $statements",
+            **case._asdict(),
+        )
+        for number, case in enumerate(cases)
+    ]
+    return Lines([*tests, Source("else:\n    $otherwise", otherwise=otherwise)]) if cases else otherwise
 
 
 class Unrolling:

@@ -10,7 +10,7 @@ from typing import Any
 
 from messaging.errors import ResolutionError
 from messaging.languages.avro.matching import Type
-from messaging.languages.avro.source import Lines, Source, function
+from messaging.languages.avro.source import Case, Later, Lines, Source, first_of, function
 
 type Decode = Callable[[bytes, int], tuple[Any, int]]
 """Returns the value at a position, and where it ends."""
@@ -20,6 +20,8 @@ _MOST_BRANCHES = 4
 """How many branches of a union are decoded in place."""
 _ONE_BYTE = tuple((byte >> 1) ^ -(byte & 1) for byte in range(128))
 """The integers that take one byte."""
+_LATER_BYTES = tuple(tuple(range(0, 128 << shift, 1 << shift)) * 2 for shift in range(6, 63, 7))
+"""What each value of an integer's second to tenth byte adds to it. The first byte has the sign."""
 _BLOCKS = """\
 def decode(data, at):
     items = $empty
@@ -92,12 +94,21 @@ def union(branches: Sequence[Source]) -> Source:
             raise ValueError(f"a union has no branch {number}")
         return functions[number](data, at)
 
-    step: Source = Call(decode)
-    for number, branch in reversed(list(enumerate(branches[:_MOST_BRANCHES]))):
-        if not isinstance(branch, Call):  # each level of a value takes as much of the stack as in the encoder
-            template = "if data[at] == $byte:\n    at += 1\n    $branch\nelse:\n    $others"
-            step = Source(template, byte=number * 2, branch=branch, others=step)
-    return step
+    # A call goes through `decode`, so that each level of a value takes as much stack as in the encoder.
+    in_place = {
+        number: branch
+        for number, branch in enumerate(branches[:_MOST_BRANCHES])
+        if not isinstance(branch, Call)
+    }
+
+    def source() -> Source:
+        cases = [
+            Case(Source("branch == $byte", byte=number * 2), Source("at += 1\n$branch", branch=branch))
+            for number, branch in in_place.items()
+        ]
+        return Source("branch = data[at]\n$choice", choice=first_of(cases, Call(decode)))
+
+    return Later(source) if in_place else Call(decode)
 
 
 def array(item: Source, *, is_empty: bool) -> Source:
@@ -142,19 +153,19 @@ def _block(data: bytes, at: int) -> tuple[int, int]:
 
 
 def _integer(data: bytes, at: int) -> tuple[int, int]:
-    rest = data[at]
-    if rest > 0x7F:  # noqa: PLR2004 - seven bits in each byte, and one that says whether more follow
-        rest -= 0x80
-        for weight in (2**7, 2**14, 2**21, 2**28, 2**35, 2**42, 2**49, 2**56, 2**63):
-            at += 1
-            byte = data[at]
-            if byte < 0x80:  # noqa: PLR2004
-                rest += byte * weight
-                break
-            rest += (byte - 0x80) * weight
-        if byte > 0x7F or rest >= 2**64:  # noqa: PLR2004
-            raise ValueError("a number has more than 64 bits")
-    return ~(rest >> 1) if rest & 1 else rest >> 1, at + 1
+    first = data[at]
+    if first < 0x80:  # noqa: PLR2004 - seven bits in each byte, and one that says whether more follow
+        return _ONE_BYTE[first], at + 1
+    number = (first - 0x80) >> 1
+    for worth in _LATER_BYTES:
+        at += 1
+        byte = data[at]
+        number += worth[byte]
+        if byte < 0x80:  # noqa: PLR2004
+            break
+    if byte >= 0x80 or number >= 2**63:  # noqa: PLR2004
+        raise ValueError("a number has more than 64 bits")
+    return ~number if first & 1 else number, at + 1
 
 
 def _bytes(data: bytes, at: int) -> tuple[bytes, int]:
@@ -182,12 +193,16 @@ value = data[at]
 if value < 128:
     value = $one_byte[value]
     at += 1
-elif (high := data[at + 1]) < 128:
-    value = $one_byte[value - 128] + (-64 * high if value & 1 else 64 * high)
+elif (second := data[at + 1]) < 128:
+    value = $one_byte[value] + $unit[value] * second
     at += 2
+elif (third := data[at + 2]) < 128:
+    value = $one_byte[value] + $unit[value] * (second - 128 + 128 * third)
+    at += 3
 else:
     value, at = $integer(data, at)""",
-    one_byte=_ONE_BYTE,
+    one_byte=_ONE_BYTE * 2,
+    unit=(64, -64) * 128,
     integer=_integer,
 )
 _BYTES = Source("value, at = $bytes(data, at)", bytes=_bytes)
