@@ -51,9 +51,19 @@ class Call(Source):
         self.in_place = in_place
 
 
+class _Union(Later):
+    """A step that decodes some branches in place. Its function decodes all, and needs no compiling."""
+
+    __slots__ = ("decode",)
+
+    def __init__(self, decode: Decode, build: Callable[[], Source]) -> None:
+        super().__init__(build)
+        self.decode = decode
+
+
 def as_function(step: Source) -> Decode:
     """Returns the function that takes one step."""
-    if isinstance(step, Call):
+    if isinstance(step, Call | _Union):
         return step.decode
     return _SHARED.get(step) or _function(step)
 
@@ -108,7 +118,7 @@ def union(branches: Sequence[Source]) -> Source:
         ]
         return Source("branch = data[at]\n$choice", choice=first_of(cases, Call(decode)))
 
-    return Later(source) if in_place else Call(decode)
+    return _Union(decode, source) if in_place else Call(decode)
 
 
 def array(item: Source, *, is_empty: bool) -> Source:

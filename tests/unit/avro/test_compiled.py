@@ -21,6 +21,11 @@ def record(**types):
     return {"type": "record", "name": "R", "fields": fields}
 
 
+def padded(schema, count):
+    padding = [{"name": f"n{number}", "type": "null", "default": None} for number in range(count)]
+    return schema | {"fields": schema["fields"] + padding}
+
+
 def outcome(coder, value):
     try:
         data = coder.write(value)
@@ -45,12 +50,23 @@ def outcome(coder, value):
 )
 def test_a_record_too_large_to_unroll_writes_and_reads_as_a_small_one(type_):
     small = record(a=type_)
-    padding = [{"name": f"n{number}", "type": "null", "default": None} for number in range(MOST_UNROLLED)]
-    large = small | {"fields": small["fields"] + padding}
+    large = padded(small, MOST_UNROLLED)
     unrolled, looping = (AvroCoder(1, json.dumps(schema)) for schema in (small, large))
 
     for value in [{}, *({"a": value} for value in VALUES)]:
         assert outcome(unrolled, value) == outcome(looping, value)
+
+
+@pytest.mark.parametrize("padding", [0, MOST_UNROLLED])
+def test_a_deeply_nested_value_is_refused_unless_it_can_be_read(padding):
+    coder = AvroCoder(1, json.dumps(padded(record(a=["null", "R"], b="int"), padding)))
+    values = [None]
+    for _ in range(600):
+        values.append({"a": values[-1], "b": 1})
+
+    assert coder.read(coder.write(values[400]))["b"] == 1
+    with pytest.raises(WireError, match="nested too deeply"):
+        coder.write(values[600])
 
 
 def test_longs_of_every_size_get_the_bytes_that_fastavro_writes():
