@@ -3,7 +3,6 @@
 import asyncio
 import atexit
 import logging
-import os
 import queue
 import threading
 import time
@@ -18,13 +17,14 @@ from messaging.client import placement, results, settings
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery, Unseen, undelivered, wait_for
 from messaging.client.errors import SettingsError, Unavailable
+from messaging.client.forks import Origin
 from messaging.client.handle_codec import HandleCodec
 from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.other_versions import WouldBlock
 from messaging.client.pacing.pacer import Pacer
 from messaging.client.placement import Placement, Timestamp
-from messaging.client.send_arguments import GivenHeaders, argument_error, copied, injected, pairs
+from messaging.client.send_arguments import GivenHeaders, argument_error, copied, injected, no_headers, pairs
 from messaging.client.sending.poller import Poller, ReportingThread
 from messaging.client.threads import in_event_loop, in_thread
 from messaging.errors import MessagingError
@@ -38,16 +38,13 @@ MOST_POSTPONED = 100_000
 BEHIND_SECONDS = 10.0
 """An event loop cannot wait. Its messages are refused while so many wait, and the first for so long."""
 _ROOM_SECONDS = 0.01
-type _Encoded = tuple[bytes | None, bytes | None, Headers]
-"""Value, key and headers."""
+type _Encoded = tuple[bytes | None, bytes | None]
+"""Value and key."""
+type _Encode = Callable[[], _Encoded]
 type _Codec = Codec | HandleCodec
-_BYTES = (bytes, bytearray, memoryview, str, type(None))
+_BYTES = (bytes, type(None), bytearray, memoryview, str)
 _SEND = "send(topic, value, key=..., headers=..., partition=..., timestamp=...)"
 _SEND_BYTES = "send_bytes(topic, value, key, headers, partition=..., timestamp=...)"
-
-
-def _add_no_headers(_: object) -> None:
-    pass
 
 
 class Producer:
@@ -61,7 +58,7 @@ class Producer:
         kafka: Mapping[str, Any] | None = None,
         registry: Mapping[str, str] | None = None,
         *,
-        inject: Callable[[dict[str, str]], Any] = _add_no_headers,
+        inject: Callable[[dict[str, str]], Any] = no_headers,
         tracing: bool = False,
     ) -> None:
         """Connects in the background.
@@ -84,11 +81,9 @@ class Producer:
         self._connect(kafka, registry)
         self._by_handle: dict[Readable, HandleCodec] = {}
         self._inject = inject
-        self._process = os.getpid()
+        self._origin = Origin()
         self._unseen = Unseen()
-        self._postponed_queue: queue.SimpleQueue[tuple[Delivery, Callable[[], _Encoded]] | None] = (
-            queue.SimpleQueue()
-        )
+        self._postponed_queue = queue.SimpleQueue[tuple[Delivery, _Encode, Headers] | None]()
         """Work that would block an event loop; a thread does it in order."""
         self._postponed: set[Delivery] = set()
         self._postponed_thread: threading.Thread | None = None
@@ -186,17 +181,17 @@ class Producer:
     def _send(
         self, codec: _Codec, topic: str, place: Placement, value: Any, key: Any, headers: Headers
     ) -> Delivery:
-        if self._inject is not _add_no_headers:
+        if self._inject is not no_headers:
             headers = injected(self._inject, headers)
         if not in_event_loop() or codec.knows(topic):
             try:
-                return self._write(topic, place, self._encode(codec, topic, value, key, headers))
+                data, key_data = self._encode(codec, topic, value, key)
             except WouldBlock:
                 pass
-        # the caller may change the value before it is encoded
-        return self._postpone(
-            topic, place, partial(self._encode, codec, topic, *deepcopy((value, key)), headers)
-        )
+            else:
+                return self._write(topic, place, data, key_data, headers)
+        copies = deepcopy((value, key))  # the caller may change the value before it is encoded
+        return self._postpone(topic, place, partial(self._encode, codec, topic, *copies), headers)
 
     def send_bytes(
         self,
@@ -217,10 +212,8 @@ class Producer:
         place = placement.checked(topic, partition, timestamp)
         value, key = copied(value), copied(key)
         if self._traced:
-            return self._traced(
-                topic, pairs(headers), lambda traced: self._write(topic, place, (value, key, traced))
-            )
-        return self._write(topic, place, (value, key, pairs(headers)))
+            return self._traced(topic, pairs(headers), partial(self._write, topic, place, value, key))
+        return self._write(topic, place, value, key, pairs(headers))
 
     def flush(self, timeout: float | None = None) -> None:
         """Waits until each message that was sent before is delivered or refused. The producer stays open.
@@ -250,7 +243,7 @@ class Producer:
             SettingsError: instead of Undelivered, if an operator must remove the cause.
         """
         atexit.unregister(self._close_at_exit)
-        if self._is_closed or self._process != os.getpid():
+        if self._is_closed or self._origin.is_forked():
             return
         self._is_closed = True
         try:
@@ -314,7 +307,7 @@ class Producer:
             log.error("%s", undelivered(left))
 
     def _check(self) -> None:
-        if self._process != os.getpid():
+        if self._origin.is_forked():
             raise SettingsError(
                 "this producer was made before a fork, and works only in the process that made it: "
                 "make one after the fork, such as in gunicorn's post_fork or Celery's worker_process_init"
@@ -322,33 +315,36 @@ class Producer:
         if self._is_closed:
             raise SettingsError("this producer is closed: make another one")
 
-    def _write(self, topic: str, place: Placement, message: _Encoded) -> Delivery:
+    def _write(
+        self, topic: str, place: Placement, value: bytes | None, key: bytes | None, headers: Headers
+    ) -> Delivery:
         delivery = Delivery(topic, self._unseen, place)
         delivery.sending_thread = threading.get_ident()
-        value, key, headers = message
         if self._postponed or not self._poller.offer(delivery, value, key, headers):
             # a delivery's callback must not block: it runs in the thread that empties the send queue
             if in_event_loop() or isinstance(threading.current_thread(), ReportingThread):
-                return self._postpone(topic, place, lambda: message)
-            self._wait_for_room(delivery, message)
+                return self._postpone(topic, place, _encoded(value, key), headers)
+            self._wait_for_room(delivery, value, key, headers)
         delivery.sending_thread = None
         return delivery
 
-    def _wait_for_room(self, delivery: Delivery, message: _Encoded) -> None:
+    def _wait_for_room(
+        self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers
+    ) -> None:
         while time.monotonic() - delivery.sent_at < self._delivery_seconds:
-            if self._poller.offer(delivery, *message):
+            if self._poller.offer(delivery, value, key, headers):
                 return
             time.sleep(_ROOM_SECONDS)
         delivery.refuse(Unavailable(_queue_is_full(delivery.topic)))
 
-    def _postpone(self, topic: str, place: Placement, message: Callable[[], _Encoded]) -> Delivery:
+    def _postpone(self, topic: str, place: Placement, encode: _Encode, headers: Headers) -> Delivery:
         delivery = Delivery(topic, self._unseen, place)
         is_behind = delivery.sent_at - self._postponed_since > BEHIND_SECONDS
         if is_behind and len(self._postponed) >= MOST_POSTPONED:
             delivery.refuse(Unavailable(_queue_is_full(topic)))
             return delivery
         self._postponed.add(delivery)
-        self._postponed_queue.put((delivery, message))
+        self._postponed_queue.put((delivery, encode, headers))
         if self._postponed_thread is None:
             self._postponed_thread = threading.Thread(
                 target=self._send_postponed, name="messaging-postponed", daemon=True
@@ -358,25 +354,23 @@ class Producer:
 
     def _send_postponed(self) -> None:
         while waiting := self._postponed_queue.get():
-            delivery, message = waiting
+            delivery, encode, headers = waiting
             self._postponed_since = delivery.sent_at
             try:
-                self._wait_for_room(delivery, message())
+                self._wait_for_room(delivery, *encode(), headers)
             except Exception as error:  # noqa: BLE001 - the delivery raises it
                 delivery.refuse(error)
             self._postponed.discard(delivery)
 
-    def _encode(self, codec: _Codec, topic: str, value: Any, key: Any, headers: Headers) -> _Encoded:
+    def _encode(self, codec: _Codec, topic: str, value: Any, key: Any) -> _Encoded:
         deadline = time.monotonic() + self._delivery_seconds
         while True:
             try:
-                data, key_data = codec.write(topic, value, key)
+                return codec.write(topic, value, key)
             except UnreachableError as error:
                 if time.monotonic() + PAUSE_SECONDS > deadline:
                     raise
                 log.warning("waiting for the schema of %s: %s", topic, error)
-            else:
-                return data, key_data, headers
             time.sleep(PAUSE_SECONDS)
 
 
@@ -390,6 +384,10 @@ def _traced_sender(
     from messaging.client.tracing import send
 
     return send
+
+
+def _encoded(value: bytes | None, key: bytes | None) -> _Encode:
+    return lambda: (value, key)
 
 
 def _queue_is_full(topic: str) -> str:

@@ -22,6 +22,10 @@ def pairs(headers: GivenHeaders) -> Headers:
     return list(headers.items() if isinstance(headers, Mapping) else headers)
 
 
+def no_headers(_: object) -> None:
+    """The default of `inject`, which a producer need not call."""
+
+
 def injected(inject: Callable[[dict[str, str]], object], headers: Headers) -> Headers:
     """Adds the headers that `inject` writes. They replace those of the same names."""
     carrier: dict[str, str] = {}

@@ -1,8 +1,6 @@
 """Continues OpenTelemetry's traces from a sender to the handler. Imported only with `tracing=True`."""
 
 from collections.abc import Callable, Iterable, Iterator
-from concurrent.futures import Future
-from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
@@ -11,6 +9,7 @@ from messaging.client.errors import SettingsError
 from messaging.client.letters import Headers
 from messaging.client.message import Message
 from messaging.client.results import Caller
+from messaging.client.send_arguments import injected
 
 try:
     from opentelemetry import context, propagate, trace
@@ -33,13 +32,10 @@ def send(topic: str, headers: Headers, write: Callable[[Headers], Delivery]) -> 
     links = _links([headers]) if headers else []
     kind = SpanKind.CLIENT if links else SpanKind.PRODUCER
     span = _tracer.start_span(f"send {topic}", None, kind, _attributes("send", topic), links)
-    with _inside(span, trace.set_span_in_context(span)):
-        carrier: dict[str, str] = {}
-        if not links:
-            propagate.inject(carrier)
-        kept = [header for header in headers if header[0] not in carrier]
-        delivery = write(kept + [(name, text.encode()) for name, text in carrier.items()])
-    delivery.add_done_callback(partial(_end_sending, span))
+    with _Inside(span, trace.set_span_in_context(span)):
+        delivery = write(headers if links else injected(propagate.inject, headers))
+    if span.is_recording():
+        delivery.add_done_callback(partial(_end_sending, span))
     return delivery
 
 
@@ -53,14 +49,14 @@ class TracedHandler:
     def call(self, given: Message | list[Message]) -> None:
         """As `Caller.call`."""
         span, current = self._start(given)
-        with _inside(span, current):
+        with _Inside(span, current):
             self._handler.call(given)
         span.end()
 
     def begin(self, message: Message) -> Iterator[Any] | None:
         """As `Caller.begin`."""
         span, current = self._start(message)
-        with _inside(span, current):
+        with _Inside(span, current):
             futures = self._handler.begin(message)
         return _traced_futures(futures or iter(()), span, current)
 
@@ -110,7 +106,7 @@ def _sender(headers: Headers) -> context.Context:
 def _traced_futures(futures: Iterator[Any], span: Span, current: context.Context) -> Iterator[Any]:
     """Each step may run in another thread, so the span is made current for each."""
     while True:
-        with _inside(span, current):
+        with _Inside(span, current):
             future = next(futures, None)
         if future is None:
             span.end()
@@ -118,25 +114,30 @@ def _traced_futures(futures: Iterator[Any], span: Span, current: context.Context
         yield future
 
 
-@contextmanager
-def _inside(span: Span, current: context.Context) -> Iterator[None]:
+class _Inside:
     """Makes a context current. An error marks the span, and ends it."""
-    token = context.attach(current)
-    try:
-        yield
-    except BaseException as error:
-        _end_failed(span, error)
-        raise
-    finally:
-        context.detach(token)
+
+    def __init__(self, span: Span, current: context.Context) -> None:
+        self._span = span
+        self._current = current
+
+    def __enter__(self) -> None:
+        self._token = context.attach(self._current)
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        try:
+            if error is not None:
+                _end_failed(self._span, error)
+        finally:
+            context.detach(self._token)
 
 
-def _end_sending(span: Span, delivery: Future[int]) -> None:
-    # Delivery's own methods would count a refusal as seen, and `close` would no longer report it.
-    if error := Future.exception(delivery):
-        _end_failed(span, error)
+def _end_sending(span: Span, delivery: Delivery) -> None:
+    # `exception()` would count a refusal as seen, and `close` would no longer report it.
+    if delivery.error is not None:
+        _end_failed(span, delivery.error)
     else:
-        span.set_attribute("messaging.kafka.offset", Future.result(delivery))
+        span.set_attribute("messaging.kafka.offset", delivery.result())
         span.end()
 
 

@@ -238,11 +238,12 @@ class Pacer:
         for lane, messages in self._unsent.items():
             poller = self._lanes.pollers[lane]
             while messages:
+                first = messages[0]
                 try:
-                    if not poller.offer(*messages[0]):
+                    if not poller.offer(first.delivery, first.value, first.key, first.headers):
                         break
                 except BaseException as error:  # noqa: BLE001 - from a wrong header, or from a callback
-                    _fail(messages[0].delivery, error)
+                    _fail(first.delivery, error)
                 del self._sorted[messages.popleft().delivery]
 
 

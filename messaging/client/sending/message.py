@@ -1,6 +1,6 @@
 """A message on its way to Kafka. Pure."""
 
-from typing import NamedTuple
+from dataclasses import dataclass, field
 
 from messaging.client.delivery import Delivery
 from messaging.client.letters import Headers
@@ -17,18 +17,21 @@ def size_of(value: bytes | None, key: bytes | None, headers: Headers | None) -> 
     return size
 
 
-class Outgoing(NamedTuple):
+@dataclass(slots=True)
+class Outgoing:
     """An encoded message, and where its result goes."""
 
     delivery: Delivery
     value: bytes | None
     key: bytes | None
     headers: Headers | None
+    _size: int = field(default=0, init=False, compare=False)
 
     @property
     def size(self) -> int:
         """See `size_of`."""
-        return size_of(self.value, self.key, self.headers)
+        self._size = self._size or size_of(self.value, self.key, self.headers)
+        return self._size
 
     @property
     def line(self) -> int | bytes | None:

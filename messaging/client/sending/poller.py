@@ -9,10 +9,8 @@ gets those first. The successor begins only after the last answer, so that no ol
 """
 
 import logging
-import re
 import threading
 import time
-from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from types import MethodType
@@ -27,13 +25,13 @@ from messaging.client.known_brokers import BrokerWatcher
 from messaging.client.letters import Headers
 from messaging.client.login import LoginWatcher
 from messaging.client.refusals import RefusedClient
-from messaging.client.repeats import Repeats
 from messaging.client.sending import refused_batches
 from messaging.client.sending.allowance import Credit
 from messaging.client.sending.message import Outgoing, size_of
 from messaging.client.sending.refused_batches import Report
 from messaging.client.sending.screen import MOST_PARKED, Screen
 from messaging.client.sending.throttles import ThrottleWatcher
+from messaging.client.sending.waiting import Waiting
 
 log = logging.getLogger("messaging.client")
 
@@ -52,11 +50,6 @@ _BRIEF_SECONDS = 0.005
 _METADATA_SECONDS = 2.0
 _EXPIRY_SECONDS = 1.0
 """How often librdkafka looks for messages whose time is over. It gets that long to report them itself."""
-_EXPECTED = re.compile(r"gap-less guarantee|gapless\.guarantee is experimental")
-"""librdkafka logs its stop at a refused batch as a fatal error, though this producer continues."""
-
-logging.getLogger("messaging.client.kafka").addFilter(lambda line: not _EXPECTED.search(line.getMessage()))
-logging.getLogger("messaging.client.kafka").addFilter(Repeats())
 
 
 class ReportingThread(threading.Thread):
@@ -81,17 +74,14 @@ class Poller(ReportingThread):
         self._throttles = ThrottleWatcher(self._kafka)
         self._producer = self._create_producer()
         self._began = time.monotonic()
-        self._most_messages, self._most_bytes = settings.queue_limits(kafka)
+        self._most_messages, most_bytes = settings.queue_limits(kafka)
         self._delivery_seconds = settings.delivery_seconds(kafka)
         self._expire_at = 0.0
         self._unanswered: dict[Delivery, Headers | None] = {}
         """In the order in which they were sent, with their headers, which a report lacks."""
         self._offering: list[None] = []
         """One for each sender within `offer`. With a lock, a signal handler there could stop this thread."""
-        self._waiting: deque[Outgoing] = deque()
-        """A message leaves only after it is handed over, so that no sender overtakes it."""
-        self._added_bytes = self._removed_bytes = 0
-        """Of `_waiting`. Senders count the first, and this thread the second."""
+        self._waiting = Waiting(most_bytes)
         self._returned: list[Report] | None = None
         """What the producer has given back; None unless it is being replaced."""
         self._unsent_count: int | None = None
@@ -102,6 +92,7 @@ class Poller(ReportingThread):
         self._screens: dict[str, Screen] = {}
         self._single: Poller | None = None
         """Sends each message in its own batch."""
+        self._bound_on_report = self._on_report  # once, and not for each message
         self._closing = threading.Event()
         self.start()
 
@@ -118,12 +109,12 @@ class Poller(ReportingThread):
         is_taken = False
         self._offering.append(None)
         try:
-            self._unanswered[delivery] = headers
+            self._unanswered[delivery] = headers or None
             if self._waiting or self._throttles.allowance or self._returned is not None:
-                is_taken = self._keep(Outgoing(delivery, value, key, headers))
+                is_taken = self._waiting.keep(Outgoing(delivery, value, key, headers))
             elif self._credit or self._screens:
                 message = Outgoing(delivery, value, key, headers)
-                is_taken = self._join_batch(message) if self._may_leave(message) else self._keep(message)
+                is_taken = (self._join_batch if self._may_leave(message) else self._waiting.keep)(message)
             else:
                 is_taken = self._produce(delivery, value, key, headers)
         finally:
@@ -183,22 +174,13 @@ class Poller(ReportingThread):
         kafka = self._login.settings() | self._brokers.settings() | self._throttles.settings()
         return settings.create_client(confluent_kafka.Producer, kafka)
 
-    def _keep(self, message: Outgoing) -> bool:
-        if self._added_bytes - self._removed_bytes >= self._most_bytes:
-            return False
-        message.check_headers()
-        size = message.size
-        self._added_bytes += size
-        self._waiting.append(message)
-        return True
-
     def _may_leave(self, message: Outgoing) -> bool:
         message.check_headers()
         screen, credit = self._screens.get(message.delivery.topic), self._credit
         return (not screen or screen.lets_pass(message)) and (not credit or credit.take(message.size))
 
     def _join_batch(self, message: Outgoing) -> bool:
-        is_taken = self._produce(*message)
+        is_taken = self._produce(message.delivery, message.value, message.key, message.headers)
         if is_taken and (screen := self._screens.get(message.delivery.topic)):
             screen.note_sent(message)
         return is_taken
@@ -210,15 +192,15 @@ class Poller(ReportingThread):
         if delivery.is_expired:
             self._refuse(Outgoing(delivery, value, key, headers), KafkaError(_TIMED_OUT))
             return True
-        partition, timestamp = delivery.placement
+        place = delivery.placement
         try:
             self._producer.produce(
                 delivery.topic,
                 value,
                 key,
-                delivery.chosen_partition if partition is None else partition,
-                MethodType(self._on_report, delivery),  # like `partial`, at a fraction of its cost
-                timestamp=timestamp or delivery.created_ms,
+                delivery.chosen_partition if place.partition is None else place.partition,
+                MethodType(self._bound_on_report, delivery),  # like `partial`, at a fraction of its cost
+                timestamp=place.timestamp or delivery.created_ms,
                 headers=headers or None,
             )
         except BufferError:
@@ -240,24 +222,24 @@ class Poller(ReportingThread):
             self._credit = None if self._credit.is_over or self.is_throttled else self._credit
         while self._waiting and self._waiting[0].delivery.is_expired:  # they must not count as a round
             self._refuse(self._waiting[0], KafkaError(_TIMED_OUT))
-            self._removed_bytes += self._waiting.popleft().size
+            self._waiting.drop_first()
         for screen in self._screens.values():
             for message, is_alone in screen.due():
-                if not (self._send_alone(message) if is_alone else self._produce(*message)):
+                if not (self._send_alone(message) if is_alone else self._join_batch(message)):
                     break
         if not (allowance := self._throttles.allowance):
-            self._send_waiting(self._most_bytes)
+            self._send_waiting(self._waiting.most_bytes)
         elif self._waiting and not len(self._producer):
             allowance.note_round(self._send_waiting(allowance.begin_round(self._waiting[0].size, now)))
 
     def _send_waiting(self, most_bytes: int) -> int:
         """Hands waiting messages to librdkafka or to their topic's screen; returns their bytes."""
-        before = self._removed_bytes
+        sent_bytes = 0
         for _ in range(len(self._waiting)):
-            if self._removed_bytes - before >= most_bytes or not self._pass_on(self._waiting[0]):
+            if sent_bytes >= most_bytes or not self._pass_on(self._waiting[0]):
                 break
-            self._removed_bytes += self._waiting.popleft().size
-        return self._removed_bytes - before
+            sent_bytes += self._waiting.drop_first()
+        return sent_bytes
 
     def _pass_on(self, message: Outgoing) -> bool:
         if self._may_leave(message):
@@ -270,7 +252,7 @@ class Poller(ReportingThread):
 
     def _send_alone(self, message: Outgoing) -> bool:
         self._single = self._single or Poller(self._kafka | _ONE_BY_ONE, self._reporting)
-        is_taken = self._single.offer(*message)
+        is_taken = self._single.offer(message.delivery, message.value, message.key, message.headers)
         if is_taken:
             self._unanswered.pop(message.delivery, None)
         return is_taken
@@ -326,9 +308,7 @@ class Poller(ReportingThread):
         for batch in refused_batches.batches_of(returned):
             self._learn_from(batch)
         left = {message.delivery: message for message in (*(report.message for report in returned), *parked)}
-        again = [left[delivery] for delivery in tuple(self._unanswered) if delivery in left]
-        self._waiting.extendleft(reversed(again))
-        self._removed_bytes -= sum(message.size for message in again)
+        self._waiting.put_back([left[delivery] for delivery in tuple(self._unanswered) if delivery in left])
         returned.clear()
         self._producer = self._create_producer()
         self._began = time.monotonic()
@@ -341,11 +321,7 @@ class Poller(ReportingThread):
         for report in refused_batches.guilty(batch):
             self._refuse(report.message, report.error)
             accepted.note_answer(report.message)
-        if batch[0].error.code() != KafkaError.MSG_SIZE_TOO_LARGE:
-            accepted.doubt_records()
-        elif len(batch) == 1 or not all(accepted.has_proved_size(report.message) for report in batch):
-            accepted.doubt_sizes()
-        else:
+        if refused_batches.note_doubts(accepted, batch):
             size = refused_batches.smaller_batch_size(int(self._kafka.get("batch.size", _BATCH_SIZE)), batch)
             log.warning("a batch was too large for %s: batch.size is now %d", topic, size)
             self._kafka["batch.size"] = size

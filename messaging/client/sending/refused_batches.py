@@ -8,6 +8,7 @@ from confluent_kafka import KafkaError
 
 from messaging.client import refusals
 from messaging.client.sending.message import Outgoing
+from messaging.client.sending.screen import Accepted
 
 _BLAMELESS = KafkaError._INVALID_DIFFERENT_RECORD  # noqa: SLF001 - librdkafka's own codes begin like this
 
@@ -39,6 +40,17 @@ def guilty(batch: Sequence[Report]) -> list[Report]:
         return named
     without_time = [report for report in named if report.message.delivery.placement.timestamp is None]
     return without_time if len(named) < len(batch) else []
+
+
+def note_doubts(accepted: Accepted, batch: Sequence[Report]) -> bool:
+    """Notes what a refusal puts in doubt. Returns True if that is nothing but the size of batches."""
+    if batch[0].error.code() != KafkaError.MSG_SIZE_TOO_LARGE:
+        accepted.doubt_records()
+    elif len(batch) == 1 or not all(accepted.has_proved_size(report.message) for report in batch):
+        accepted.doubt_sizes()
+    else:
+        return True
+    return False
 
 
 def smaller_batch_size(batch_size: int, too_large: Sequence[Report]) -> int:

@@ -15,7 +15,7 @@ from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.message import Message
 from messaging.client.placement import Placement, Timestamp
-from messaging.client.producer import Producer, _Encoded
+from messaging.client.producer import Producer, _Encode
 from messaging.client.reading import Reading
 from messaging.client.send_arguments import GivenHeaders
 from messaging.client.testing.fake_platform import FakeTopics
@@ -175,18 +175,20 @@ class FakeProducer(Producer):
         self._delivery_seconds = 0
         self._poller = cast("Any", self._topics)
 
-    def _write(self, topic: str, place: Placement, message: _Encoded) -> Delivery:
+    def _write(
+        self, topic: str, place: Placement, value: bytes | None, key: bytes | None, headers: Headers
+    ) -> Delivery:
         with self._lock:
             records = self._topics.records.get(topic, [])
             count = len(records)
-            delivery = super()._write(topic, place, message)
+            delivery = super()._write(topic, place, value, key, headers)
             self.sent += (Sent(topic, new.key(), new.value(), new.headers()) for new in records[count:])
         return delivery
 
-    def _postpone(self, topic: str, place: Placement, message: Callable[[], _Encoded]) -> Delivery:
+    def _postpone(self, topic: str, place: Placement, encode: _Encode, headers: Headers) -> Delivery:
         """Needs no thread, as nothing blocks."""
         try:
-            return self._write(topic, place, message())
+            return self._write(topic, place, *encode(), headers)
         except Exception as error:  # noqa: BLE001 - the delivery raises it
             delivery = Delivery(topic, self._unseen, place)
             delivery.refuse(error)

@@ -254,6 +254,21 @@ def test_send_after_a_fork_is_refused_with_advice_and_the_parent_can_still_send(
         assert producer.send_bytes(topic, b"2").result(10) == 1
 
 
+def test_send_is_refused_also_after_a_fork_that_skips_the_hooks_of_python():
+    program = """
+import ctypes, os
+from messaging.client.testing import FakeProducer
+producer = FakeProducer()
+if ctypes.PyDLL(None).fork():
+    os.wait()
+else:
+    producer.send_bytes("readings", b"")
+"""
+    ended = subprocess.run([sys.executable, "-c", program], cwd=ROOT, check=True, capture_output=True)
+
+    assert b"post_fork" in ended.stderr
+
+
 def test_close_does_not_wait_for_a_message_whose_send_raised(broker, topic):
     with Producer(broker.kafka) as producer, pytest.raises(TypeError):
         producer.send_bytes(topic, b"", headers=[("number", 7)])
