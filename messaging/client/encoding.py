@@ -34,7 +34,9 @@ def key_bytes(schema: Coder | None, key: Any, value: Any) -> bytes | None:
 
 def _fields(value: Any) -> Mapping[str, Any] | None:
     """The fields of a mapping, a dataclass or a model; None for other values."""
-    if isinstance(value, str | int):
+    if type(value) is dict:
+        return value
+    if isinstance(value, (str, int)):
         return None
     try:
         fields = value if isinstance(value, Mapping) else objects.fields_of(objects.unpacked(value))
