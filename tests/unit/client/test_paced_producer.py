@@ -4,11 +4,12 @@ import itertools
 import sys
 import threading
 import time
+from contextlib import suppress
 
 import pytest
 from confluent_kafka import KafkaError
 
-from messaging.client import Producer, SettingsError
+from messaging.client import InvalidMessage, Producer, SettingsError, Undelivered
 from messaging.client.delivery import Delivery, Unseen
 from messaging.client.pacing import flood, pacer
 from tests.fakes.client_brokers import Broker
@@ -79,7 +80,8 @@ def test_each_partition_keeps_its_order_when_pacing_begins_and_ends(slow):
 
 
 def test_held_messages_outlast_an_outage_and_a_refused_batch(slow):
-    with Producer(slow.kafka) as producer:
+    """If the batch happens to have only one message, that one is rightly refused as too large."""
+    with suppress(Undelivered), Producer(slow.kafka) as producer:
         sender = Sender(producer)
         sender.until_paced()
         slow.refuse(PRODUCE, KafkaError.MSG_SIZE_TOO_LARGE)
@@ -89,8 +91,10 @@ def test_held_messages_outlast_an_outage_and_a_refused_batch(slow):
         sender.until(lambda: len(sender.deliveries) > before + 100)
         slow.start()
 
-    assert all(delivery.result(0) >= 0 for delivery in sender.deliveries)
-    assert {*itertools.chain(*numbers_by_partition(slow))} == {*range(len(sender.deliveries))}
+    errors = {number: error for number, each in enumerate(sender.deliveries) if (error := each.exception(0))}
+    assert len(errors) <= 1
+    assert all(isinstance(error, InvalidMessage) for error in errors.values())
+    assert {*itertools.chain(*numbers_by_partition(slow))} == {*range(len(sender.deliveries))} - {*errors}
 
 
 def test_a_held_message_has_the_time_and_the_content_of_its_call(slow):
