@@ -28,7 +28,7 @@ class LightFuture[Result](Future[Result]):
     def __init__(self) -> None:
         self._is_done = False
         self._is_waited_for = False
-        self._callbacks: list[Callable[[Self], object]] = []
+        self._callbacks: list[Callable[[Any], object]] = []
         self.error: BaseException | None = None
         """What it has failed with, if it is done."""
 
