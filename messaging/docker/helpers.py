@@ -31,6 +31,8 @@ _UNSTARTED = frozenset({"created", "configured", "initialized"})
 """The last two are Podman's."""
 # Signal 0 only asks whether the container has another process.
 _UNTIL_COMMANDS_END = "cat; while kill -0 -1 2>/dev/null; do sleep 0.2; done"
+# The shell must stay: as process 1, the timeout of coreutils 9.10 ends at once.
+_LIMITED = 'timeout "$@"; exit'
 
 
 @contextmanager
@@ -48,7 +50,7 @@ def helper_container(
 
     Args:
         client: the engine, which must have the image.
-        image: it needs `cat`; with ``seconds`` also `timeout`, and with ``finishes_commands`` bash.
+        image: it needs `cat`; with ``seconds`` also `sh` and `timeout`, and with ``finishes_commands`` bash.
         purpose: a part of the container's name.
         host: the arguments of Docker's ``create_host_config``. By default there is no network.
         seconds: ends the container even if the engine never notices that this machine is gone.
@@ -58,7 +60,7 @@ def helper_container(
     import docker
 
     idle = ["bash", "-c", _UNTIL_COMMANDS_END] if finishes_commands else ["cat"]
-    entrypoint = ["timeout", str(seconds), *idle] if seconds else idle
+    entrypoint = ["sh", "-c", _LIMITED, "sh", str(seconds), *idle] if seconds else idle
     remove_abandoned(client, wait=False)
     while True:
         with ExitStack() as cleanup:
