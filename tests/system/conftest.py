@@ -23,7 +23,8 @@ def pytest_collection_modifyitems(items):
     """Sorts the system tests by file name and line, within the positions that they have in the run."""
 
     def position(item):
-        return item.path.name == LAST, item.path.name, item.reportinfo()[1] or 0, item.name
+        is_late = item.get_closest_marker("afterwards") is not None
+        return item.path.name == LAST, item.path.name, is_late, item.reportinfo()[1] or 0, item.name
 
     places = [place for place, item in enumerate(items) if Path(__file__).parent in item.path.parents]
     for place, item in zip(places, sorted((items[place] for place in places), key=position), strict=True):

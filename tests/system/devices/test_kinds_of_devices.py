@@ -49,7 +49,7 @@ def project(tmp_path_factory):
         yield workspace
 
 
-@pytest.fixture(scope="module", params=["none", "tls+scram"])
+@pytest.fixture(scope="module", params=["none", pytest.param("tls+scram", marks=pytest.mark.afterwards)])
 def broker(project, request):
     project.change_settings("security", {"profile": request.param})
     project.up("--skip-preview")
