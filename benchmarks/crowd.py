@@ -4,6 +4,7 @@ import asyncio
 import random
 import ssl
 import struct
+from asyncio import sslproto
 from collections.abc import Callable, Coroutine, Sequence
 from contextlib import suppress
 from typing import Any
@@ -13,8 +14,10 @@ from tests.support import devices
 _CONNECT, _PUBLISH_QOS_1 = 0x10, 0x32
 _ACCEPTED = b"\x20\x02\x00\x00"
 _ACKNOWLEDGED = b"\x40\x02\x00\x01"
-_CONNECT_SECONDS = 30
+_CONNECT_SECONDS = 60
 _RETRY_SECONDS = (1, 10)
+# By default, asyncio clears 256 KiB for each connection, and takes longer than the broker.
+sslproto.SSLProtocol.max_size = 2**12
 
 
 class Crowd:

@@ -135,6 +135,9 @@ mqtt.max_packet_size_authenticated = {LARGEST_PACKET}
 max_message_size = {LARGEST_PACKET}
 # All devices connect at once after a restart.
 mqtt.tcp_listen_options.backlog = 4096
+# With the defaults of 5 and 10 seconds, their handshakes would time out together, again and again.
+ssl_handshake_timeout = 60000
+mqtt.login_timeout = 60000
 
 # At these limits RabbitMQ stops reading from devices. It does not see the container's own limit.
 total_memory_available_override_value = {memory_mib * 2**20}
