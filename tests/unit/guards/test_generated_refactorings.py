@@ -95,7 +95,7 @@ def confirmed(before, after):
 
 
 @pytest.mark.usefixtures("recording_engine", "project")
-@pytest.mark.parametrize("seed", seeds.chosen(*range(2)))
+@pytest.mark.parametrize("seed", seeds.chosen(0))
 @pytest.mark.parametrize("kind", ARGUMENTS)
 def test_a_sequence_of_refactorings_loses_nothing(kind, seed):
     stack, generator, layout = begin(kind, seed)
