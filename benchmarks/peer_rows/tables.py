@@ -55,7 +55,7 @@ def _dict(bench: Bench, topic: str, convert: Callable[[bytes], Any]) -> dict[str
     beginning = confluent_kafka.OFFSET_BEGINNING
     consumer.assign([confluent_kafka.TopicPartition(topic, each, beginning) for each in range(_PARTITIONS)])
     values: dict[str, Any] = {}
-    ended = set()
+    ended: set[int] = set()
     while len(ended) < _PARTITIONS:
         for message in consumer.consume(_BATCH, 0.1):
             if message.error():

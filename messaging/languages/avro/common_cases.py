@@ -12,7 +12,7 @@ from typing import Any
 from messaging.languages.avro.fit import python_type
 from messaging.languages.avro.logical import logical_type
 from messaging.languages.avro.scalars import Encode, varint
-from messaging.languages.avro.source import Case, Source
+from messaging.languages.source import Case, Source
 
 _MOST_BRANCHES = 8
 """In a larger union, only null is encoded in place."""

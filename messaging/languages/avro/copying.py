@@ -12,7 +12,7 @@ from messaging.languages.avro.decoder import Decoder
 from messaging.languages.avro.matching import Type
 from messaging.languages.avro.scalars import MisfitError, definition, name_of, type_description
 from messaging.languages.avro.schema import PRIMITIVES, AvroSchema
-from messaging.languages.avro.source import Source
+from messaging.languages.source import Source
 
 _INT = {"type": "int"}
 _STRING = {"type": "string"}

@@ -13,8 +13,8 @@ from messaging.languages.avro.defaults import Defaults
 from messaging.languages.avro.matching import Type
 from messaging.languages.avro.scalars import NAMED, definition, name_of, type_description
 from messaging.languages.avro.schema import AvroSchema
-from messaging.languages.avro.source import Later, Lines, Source, Unrolling
 from messaging.languages.objects import Record
+from messaging.languages.source import Later, Lines, Source, Unrolling
 
 MOST_EMPTY = 100_000
 """How many values that take no bytes a message may have, beyond one for each of its bytes."""

@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Container, Mapping
 from itertools import islice
 from typing import Any
 
-from messaging.languages import time_limit
+from messaging.languages import time_limit, varints
 from messaging.languages.avro import common_cases, logical, scalars
 from messaging.languages.avro.defaults import Defaults
 from messaging.languages.avro.fit import Fit, fit_of, python_type
@@ -23,10 +23,9 @@ from messaging.languages.avro.scalars import (
     misfit,
     name_of,
     varint,
-    write_integer,
 )
-from messaging.languages.avro.source import Case, Lines, Source, Unrolling, first_of, function
 from messaging.languages.objects import Record
+from messaging.languages.source import Case, Lines, Source, Unrolling, first_of, function
 
 _MOST_FAULTS = 100
 """The maximum number of faults that one record reports."""
@@ -56,7 +55,7 @@ def encode(out, value):
     if type(value) is not list:
         $check(value)
     if len(value):
-        $write_integer(out, len(value))
+        out += $varint(len(value) << 1)
         for place, part in enumerate(value):
             try:
                 $encoding
@@ -68,7 +67,7 @@ def encode(out, value):
     if type(value) is not dict:
         $check(value)
     if len(value):
-        $write_integer(out, len(value))
+        out += $varint(len(value) << 1)
         for name, inner in value.items():
             try:
                 part = name
@@ -211,7 +210,7 @@ class Encoder:
             lambda: Source(
                 _ARRAY,
                 check=check,
-                write_integer=write_integer,
+                varint=varints.varint,
                 encoding=self._encoding(type_["items"], encode_item),
                 misfit=MisfitError,
             )
@@ -224,7 +223,7 @@ class Encoder:
             lambda: Source(
                 _MAP,
                 check=_mapping_check(type_),
-                write_integer=write_integer,
+                varint=varints.varint,
                 name_encoding=self._encoding("string", encode_name),
                 encoding=self._encoding(type_["values"], encode_value),
                 misfit=MisfitError,

@@ -9,7 +9,7 @@ from messaging.languages.avro import scalars
 from messaging.languages.avro.encoder import Encoder, prepared
 from messaging.languages.avro.logical import logical_type
 from messaging.languages.avro.scalars import Encode, MisfitError, branch_numbers, misfit, name_of, varint
-from messaging.languages.avro.source import Case
+from messaging.languages.source import Case
 
 _AMOUNT = re.compile(r"\d[.,]\d\d", re.ASCII)
 """Matches amounts such as "£12.34", and hardly ever a decimal's bytes."""

@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any
 
+from messaging.languages import varints
 from messaging.languages.avro.logical import family, logical_type, unit_of
 from messaging.texts.numbers import EXACT_BELOW, LongNumber, is_lost_in_double
 
@@ -23,10 +24,6 @@ _INTEGER = re.compile(r"[+-]?\d+", re.ASCII)
 _DIGITS = bytes.maketrans(bytes(range(10)), b"0123456789")
 _ONE_BYTE = 64
 """Smaller lengths take one byte, and are written without a call."""
-_LONG = 2**28
-"""From here on, as for a timestamp, spreading all bits at once is faster than a loop."""
-_MORE_BITS = [int.from_bytes(b"\x80" * (size - 1)) for size in range(11)]
-"""For each size of an integer, the bits that say that another byte follows."""
 _LONGEST_SHOWN = 100
 _EARLIEST_NS = 10**17
 """March 1973. A smaller number with a fraction is no time in its field's unit: it may be seconds."""
@@ -98,27 +95,7 @@ def is_decimal(type_: Any) -> bool:
 
 def varint(number: int) -> bytes:
     """An integer in Avro's variable-length encoding."""
-    out = bytearray()
-    write_integer(out, number)
-    return bytes(out)
-
-
-def write_integer(out: bytearray, number: int) -> None:
-    """Appends an integer of at most 64 bits."""
-    rest = number + number if number >= 0 else ~(number + number)
-    if rest < _LONG:
-        while rest > 0x7F:  # noqa: PLR2004 - seven bits in each byte, and one that says whether more follow
-            out.append(rest & 0x7F | 0x80)
-            rest >>= 7
-        out.append(rest)
-        return
-    size = (rest.bit_length() + 6) // 7
-    rest += (rest >> 28) * (2**32 - 2**28)  # moves groups of 28 bits apart, then those of 14, then of 7
-    if size > 8:  # noqa: PLR2004
-        rest += (rest >> 60) * (2**64 - 2**60)
-    rest += (rest & 0x0FFFC000_0FFFC000) * 3
-    rest += rest & 0x3F80_3F80_3F80_3F80_3F80
-    out += (rest | _MORE_BITS[size]).to_bytes(size, "little")
+    return varints.varint(number + number if number >= 0 else ~(number + number))
 
 
 def constant(type_: Mapping[str, Any]) -> Encode:
@@ -153,7 +130,7 @@ def integer(type_: Mapping[str, Any]) -> Encode:
                 raise misfit(value, type_, f": {reason}") from None
         if not start <= value < end:
             raise misfit(value, type_)
-        write_integer(out, value)
+        out += varints.varint(value + value if value >= 0 else ~(value + value))
 
     return encode
 
@@ -211,7 +188,7 @@ def string(type_: Mapping[str, Any]) -> Encode:
         if len(data) < _ONE_BYTE:
             out.append(len(data) << 1)
         else:
-            write_integer(out, len(data))
+            out += varints.varint(len(data) << 1)
         out += data
 
     return encode
@@ -227,7 +204,7 @@ def binary(type_: Mapping[str, Any]) -> Encode:
         except (TypeError, UnicodeEncodeError):
             raise misfit(value, type_) from None
         if size is None:
-            write_integer(out, len(data))
+            out += varints.varint(len(data) << 1)
         elif len(data) != size:
             raise MisfitError(("", f"has {len(data)} bytes, and takes {size}"))
         out += data

@@ -10,7 +10,7 @@ from typing import Any
 
 from messaging.errors import ResolutionError
 from messaging.languages.avro.matching import Type
-from messaging.languages.avro.source import Case, Later, Lines, Source, first_of, function
+from messaging.languages.source import Case, Later, Lines, Source, first_of, function
 
 type Decode = Callable[[bytes, int], tuple[Any, int]]
 """Returns the value at a position, and where it ends."""

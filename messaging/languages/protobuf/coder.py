@@ -3,7 +3,6 @@
 from collections.abc import Mapping
 from copy import copy
 from functools import cached_property
-from itertools import islice
 from typing import Any, Self
 
 from google.protobuf import descriptor_pool, json_format, message_factory
@@ -12,7 +11,9 @@ from google.protobuf.message import DecodeError, EncodeError, Message
 from messaging.errors import ResolutionError
 from messaging.languages.interface import HEADER, PROTOBUF, Coder, CompileError, OutdatedError, WireError
 from messaging.languages.protobuf import objects, rules, values
+from messaging.languages.protobuf.decoder import Decoder
 from messaging.languages.protobuf.descriptors import all_messages
+from messaging.languages.protobuf.encoder import TOO_DEEP, Encoder
 from messaging.languages.protobuf.files import ProtoFile, with_built_in
 from messaging.languages.protobuf.shape import shape_of
 from messaging.languages.protobuf.survey import UnknownFieldSurvey
@@ -36,9 +37,11 @@ class ProtobufCoder(Coder):
         self._indexes = {name: indexes for name, indexes, _ in all_messages(schema.descriptor)}
         self._names = {indexes: name for name, indexes in self._indexes.items()}
         self._classes: dict[str, Any] = {}
-        self._readers = values.Reader(is_json=True), values.Reader(is_json=False)
-        self._python_writer = values.Writer(is_json=False)
-        self._json_writer = values.Writer(is_json=True)
+        self._siblings: dict[str, Self] = {}
+        """The coders of this schema's messages, by their names."""
+        self._decoders = Decoder(is_json=True), Decoder(is_json=False)
+        self._python_encoder = Encoder(is_json=False)
+        self._json_encoder = Encoder(is_json=True)
         try:
             for file in with_built_in(file.descriptor for file in (*schema.types.values(), schema)):
                 self._pool.AddSerializedFile(file.SerializeToString())
@@ -52,16 +55,22 @@ class ProtobufCoder(Coder):
         self._name = name
         self._class = self._class_of(name)
         self._prefix = self._header + (b"\0" if indexes == (0,) else _zigzags(len(indexes), *indexes))
-        self._read_json, self._read = (reader.of(self._class.DESCRIPTOR) for reader in self._readers)
-        self.fields = [field.name for field in self._class.DESCRIPTOR.fields]
+        self._descriptor = self._class.DESCRIPTOR
+        self._read_json, self._read = (decoder.of(self._descriptor) for decoder in self._decoders)
+        types = values.message_types(self._descriptor)
+        self._may_lack_fields = any(
+            each.extension_ranges or any(map(values.is_required, each.fields)) for each in types
+        )
+        self._has_structs = any(each.file.name == values.STRUCTS for each in types)
+        self.fields = [field.name for field in self._descriptor.fields]
         self._by_json_name: dict[str, str] = {
-            field.json_name: field.name for field in self._class.DESCRIPTOR.fields
+            field.json_name: field.name for field in self._descriptor.fields
         }
 
     @property
     def descriptor(self) -> Any:
         """The descriptor of the message that it writes."""
-        return self._class.DESCRIPTOR
+        return self._descriptor
 
     def field_of(self, member: str) -> str:
         """JSON may spell a field in camel case, too."""
@@ -84,22 +93,26 @@ class ProtobufCoder(Coder):
                 indexes.append(index)
             return self._names[tuple(indexes) or (0,)], at
         except LookupError:
-            raise WireError(
-                f"the data is not valid for schema {self.id}: it names a message type that the schema lacks"
-            ) from None
+            raise self._invalid("it names a message type that the schema lacks") from None
 
     def read(self, data: bytes, reader: Self | None = None, *, logical: bool = True) -> Any:
         """Fields are found by their numbers, so the reader's schema decodes the bytes itself."""
-        name, at = self._find(data)
-        target = reader or (self if name == self._name else self.for_message(name))
-        if name != target._name:  # noqa: SLF001 - of the same class
-            self.read(data)
-            raise ResolutionError(f"it is the message {name}")
-        message = self._parsed(target._class, data[at:])  # noqa: SLF001 - as above
+        target = reader or self
+        if target._name == self._name and data.startswith(self._prefix):  # noqa: SLF001 - of the same class
+            at = len(self._prefix)
+        else:
+            name, at = self._find(data)
+            target = reader or self.for_message(name)
+            if name != target._name:  # noqa: SLF001 - as above
+                self.read(data)
+                raise ResolutionError(f"it is the message {name}")
         try:
+            message = target._class.FromString(data[at:])  # noqa: SLF001 - as above
+            if target._may_lack_fields:  # noqa: SLF001 - as above
+                self._refuse_incomplete(message)
             return (target._read if logical else target._read_json)(message)  # noqa: SLF001 - as above
         except (json_format.Error, DecodeError, TypeError, ValueError, OverflowError) as error:
-            raise WireError(f"the data is not valid for schema {self.id}: {error}") from None
+            raise self._invalid(error) from None
 
     def read_whole(self, data: bytes, reader: Self) -> Any:
         """A field that only this schema has gets this schema's default if it is not set."""
@@ -126,28 +139,35 @@ class ProtobufCoder(Coder):
         name, at = self._find(data)
         if getattr(getattr(generated, "DESCRIPTOR", None), "full_name", None) != name:
             raise TypeError(f"the message is a {name}: give its generated class, not {generated!r}")
-        return self._parsed(generated, data[at:])
+        message = self._parsed(generated, data[at:])
+        self._refuse_incomplete(message)
+        return message
 
     def _parsed(self, generated: Any, data: bytes) -> Any:
         try:
-            message = generated.FromString(data)
+            return generated.FromString(data)
         except DecodeError as error:
-            raise WireError(f"the data is not valid for schema {self.id}: {error}") from None
+            raise self._invalid(error) from None
+
+    def _refuse_incomplete(self, message: Message) -> None:
         if not message.IsInitialized():
-            missing = ", ".join(message.FindInitializationErrors())
-            raise WireError(f"the data is not valid for schema {self.id}: it lacks {missing}")
-        return message
+            raise self._invalid(f"it lacks {', '.join(values.missing_fields(message))}")
+
+    def _invalid(self, reason: object) -> WireError:
+        return WireError(f"the data is not valid for schema {self.id}: {reason}")
 
     def write(self, value: Any) -> bytes:
         """Takes a mapping, or an instance of a generated class."""
-        if not isinstance(value, Message):
-            return self._write(value, self._python_writer)
+        if type(value) is dict or not isinstance(value, Message):
+            return self._write(value, self._python_encoder)
         if value.DESCRIPTOR.full_name != self._name:
             raise WireError(
                 f"the message is a {value.DESCRIPTOR.full_name}, and the stream takes {self._name}"
             )
         data = self._serialized(value)
         known = self._parsed(self._class, data)
+        if self._may_lack_fields:
+            self._refuse_incomplete(known)
         size = known.ByteSize()
         known.DiscardUnknownFields()
         if known.ByteSize() != size:
@@ -158,15 +178,15 @@ class ProtobufCoder(Coder):
 
     def plain(self, value: Any) -> Any:
         """In an enum field, a member's name goes before its number."""
-        return objects.plain(self._python_writer, self._class.DESCRIPTOR, value)
+        return objects.plain(self._python_encoder, self._descriptor, value)
 
     def write_json(self, value: Any) -> bytes:
         """Takes Protobuf's JSON mapping, with either spelling of names."""
-        return self._write(value, self._json_writer)
+        return self._write(value, self._json_encoder)
 
     def known_binary(self, data: bytes, *, may_drop: bool) -> tuple[bytes, int]:
         """Unknown fields are not kept: a later version may give their numbers another type."""
-        survey = UnknownFieldSurvey(self._class.DESCRIPTOR, data)
+        survey = UnknownFieldSurvey(self._descriptor, data)
         try:
             message = self._class.FromString(data)
         except DecodeError:
@@ -190,8 +210,12 @@ class ProtobufCoder(Coder):
             if (declared.containing_oneof or declared) not in given
         }
         added = {name: value for name, value in defaults.items() if name in lacking}
-        if faults := list(self._json_writer.fill(message, {**added, **fields})):
+        more = bytearray()
+        if faults := self._json_encoder.write(self._descriptor, {**added, **fields}, more):
             raise WireError("; ".join(faults))
+        for name in fields:  # a zero takes no bytes, and so would not replace the device's value
+            message.ClearField(self.field_of(name))
+        message.MergeFromString(bytes(more))
         try:
             for part in values.with_notation(message):
                 json_format.MessageToDict(part)
@@ -211,30 +235,31 @@ class ProtobufCoder(Coder):
     @cached_property
     def shape(self) -> Shape:
         """The message's shape, with each field under its own name and its JSON name."""
-        return shape_of(self._class.DESCRIPTOR, {})
+        return shape_of(self._descriptor, {})
 
     def misfit(self, name: str, value: Any) -> str:
-        """Tries to set the field in an empty message."""
-        return "; ".join(self._json_writer.fill(self._class(), {name: value}))
+        """Encodes a message with only this field."""
+        return "; ".join(self._json_encoder.write(self._descriptor, {name: value}, bytearray()))
 
-    def _write(self, value: Any, writer: values.Writer) -> bytes:
-        message = self._class()
-        try:
-            faults = list(islice(writer.fill(message, value), 20))
-        except RecursionError:
-            faults = ["the message is nested too deeply"]
-        if faults:
+    def _write(self, value: Any, encoder: Encoder) -> bytes:
+        out = bytearray(self._prefix)
+        if faults := encoder.write(self._descriptor, value, out):
             raise WireError("; ".join(faults))
-        data = self._serialized(message)
-        try:
-            self._class.FromString(data)
-        except DecodeError:  # parsers limit the depth
-            raise WireError("the message is nested too deeply") from None
-        return self._prefix + data
+        data = bytes(out)
+        if self._has_structs or self._may_lack_fields:
+            try:
+                message = self._class.FromString(data[len(self._prefix) :])
+            except DecodeError:  # parsers limit the depth, and each level of a Struct takes three
+                raise WireError(TOO_DEEP) from None
+            self._serialized(message)  # names the required fields that it lacks
+        return data
 
     def _serialized(self, message: Message) -> bytes:
+        if self._may_lack_fields and not message.IsInitialized():
+            missing = ",".join(values.missing_fields(message))
+            raise WireError(f"Message {self._name} is missing required fields: {missing}")
         try:
-            return message.SerializeToString(deterministic=True)
+            return message.SerializePartialToString(deterministic=True)
         except EncodeError as error:
             raise WireError(str(error)) from None
 
@@ -251,9 +276,11 @@ class ProtobufCoder(Coder):
         """The coder for the message with this full name."""
         if name not in self._indexes:
             return super().for_message(name)
-        other = copy(self)
-        other._choose(name)  # noqa: SLF001 - of the same class
-        return other
+        if name not in self._siblings:
+            other = copy(self)
+            other._choose(name)  # noqa: SLF001 - of the same class
+            self._siblings[name] = other
+        return self._siblings[name]
 
 
 def _add_missing(value: Any, fuller: Any) -> None:

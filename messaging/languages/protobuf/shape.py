@@ -34,7 +34,7 @@ def shape_of(descriptor: Any, messages: dict[str, Shape]) -> Shape:
         wrapped = _of_field(descriptor.fields[0], messages)
         return replace(wrapped, kinds=wrapped.kinds | {Kind.NULL})
     if name not in messages:
-        required = [field.name for field in descriptor.fields if _is_required(field)]
+        required = [field.name for field in descriptor.fields if values.is_required(field)]
         exclusive = [[field.name for field in oneof.fields] for oneof in descriptor.oneofs]
         messages[name] = Shape({Kind.OBJECT}, required=required, exclusive=exclusive, is_closed=True)
         for field in descriptor.fields:
@@ -52,8 +52,3 @@ def _of_field(field: Any, messages: dict[str, Shape]) -> Shape:
         kinds = _KINDS.get(field.type, {Kind.NUMBER}) | ({Kind.NULL} if field.has_presence else set())
         shape = Shape(kinds, ticks_per_ms=int(field.cpp_type in _HOLD_A_TIME))
     return Shape({Kind.LIST}, items=shape) if values.holds_many(field) else shape
-
-
-def _is_required(field: Any) -> bool:
-    """Protobuf 7 has no `label`, and Protobuf 5 no `is_required`."""
-    return bool(field.is_required if hasattr(field, "is_required") else field.label == Field.LABEL_REQUIRED)

@@ -2,19 +2,19 @@
 
 from typing import Any
 
-from google.protobuf.descriptor import FieldDescriptor as Field
-
 from messaging.languages.interface import WireError, check_payload_limits
 from messaging.languages.protobuf import values
+from messaging.languages.protobuf.scalars import (
+    FIXED_32,
+    FIXED_64,
+    GROUP_END,
+    GROUP_START,
+    SIZED,
+    VARINT,
+    wire_type_of,
+)
 
-_VARINT, _FIXED_64, _SIZED, _GROUP, _GROUP_END, _FIXED_32 = range(6)
-_WIDTHS = {_FIXED_64: 8, _FIXED_32: 4}
-_WIRE_TYPES = {
-    **dict.fromkeys((Field.TYPE_DOUBLE, Field.TYPE_FIXED64, Field.TYPE_SFIXED64), _FIXED_64),
-    **dict.fromkeys((Field.TYPE_FLOAT, Field.TYPE_FIXED32, Field.TYPE_SFIXED32), _FIXED_32),
-    **dict.fromkeys((Field.TYPE_STRING, Field.TYPE_BYTES, Field.TYPE_MESSAGE), _SIZED),
-    Field.TYPE_GROUP: _GROUP,
-}
+_WIDTHS = {FIXED_64: 8, FIXED_32: 4}
 _CONTINUED = bytes(range(0x80, 0x100))
 """The bytes of a varint that are not its last."""
 
@@ -42,7 +42,7 @@ class UnknownFieldSurvey:
         self._messages += 1
         while self._at < end:
             number, wire_type = divmod(self._varint(), 8)
-            if wire_type == _GROUP_END:
+            if wire_type == GROUP_END:
                 return
             field = self._field(descriptor, number) if descriptor else None
             self._value(field, wire_type, end, depth)
@@ -62,16 +62,16 @@ class UnknownFieldSurvey:
             return None
 
     def _value(self, field: Any, wire_type: int, end: int, depth: int) -> None:
-        expected = _WIRE_TYPES.get(field.type, _VARINT) if field else wire_type
-        if wire_type != expected and not (wire_type == _SIZED and values.holds_many(field)):
+        expected = wire_type_of(field) if field else wire_type
+        if wire_type != expected and not (wire_type == SIZED and values.holds_many(field)):
             raise WireError(f"its field number {field.number} has another type than {field.full_name}")
-        if wire_type == _VARINT:
+        if wire_type == VARINT:
             self._varint()
         elif wire_type in _WIDTHS:
             self._at += _WIDTHS[wire_type]
-        elif wire_type == _GROUP:
+        elif wire_type == GROUP_START:
             self._message(field and field.message_type, end, depth + 1)
-        elif wire_type == _SIZED:
+        elif wire_type == SIZED:
             size = self._varint()
             after = self._at + size
             if after > end:
@@ -80,7 +80,7 @@ class UnknownFieldSurvey:
                 self._message(field.message_type, after, depth + 1)
             elif expected in _WIDTHS:
                 self._values += size // _WIDTHS[expected]
-            elif expected == _VARINT:
+            elif expected == VARINT:
                 self._values += len(self._data[self._at : after].translate(None, _CONTINUED))
             self._at = after
         else:

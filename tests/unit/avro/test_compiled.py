@@ -7,8 +7,8 @@ import fastavro
 import pytest
 
 from messaging.languages.avro.language import AvroCoder
-from messaging.languages.avro.source import MOST_UNROLLED
 from messaging.languages.interface import HEADER, WireError
+from messaging.languages.source import MOST_UNROLLED
 
 KIND = {"type": "enum", "name": "Kind", "symbols": ["CAT", "DOG"]}
 LONGS = [sign * 2**bits + step for bits in range(63) for sign in (1, -1) for step in (-1, 0)]

@@ -98,8 +98,8 @@ class Unrolling:
         return True
 
 
-def function(definition: Callable[[], Source]) -> Callable[[Any, Any], Any]:
-    """Returns the function of two arguments that `definition` will define, when it is first called."""
+def function(definition: Callable[[], Source]) -> Callable[..., Any]:
+    """Returns the function that `definition` will define, when it is first called."""
 
     def compile_now() -> FunctionType:
         constants: dict[str, object] = {}
@@ -117,8 +117,8 @@ def function(definition: Callable[[], Source]) -> Callable[[Any, Any], Any]:
 
 @lru_cache(256)
 def _compiled(definition: str) -> CodeType:
-    module = compile(definition, "<avro>", "exec")
+    module = compile(definition, "<coder>", "exec")
     return next(constant for constant in module.co_consts if isinstance(constant, CodeType))
 
 
-_FIRST_CALL = _compiled("def first_call(first, second): return compile_now()(first, second)")
+_FIRST_CALL = _compiled("def first_call(*arguments): return compile_now()(*arguments)")
