@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import time
 from collections import Counter
@@ -29,7 +30,7 @@ class Delivery(LightFuture[int]):
         """For the pacer, which must know whose messages are under way."""
         self.chosen_partition = -1
         """Where a paced message goes that was given none; -1 leaves it to librdkafka."""
-        self.created_ms = time.time_ns() // 1_000_000
+        self.created_ms = math.floor(time.time() * 1000)
         """The timestamp of a message that was given none, however long it waits."""
         self.sent_at = time.monotonic()
         """When its `delivery.timeout.ms` began."""

@@ -15,11 +15,12 @@ class Origin:
 
     def __init__(self) -> None:
         self._process = os.getpid()
-        self._mark = _mark_that_a_fork_wipes()
+        self.mark = _mark_that_a_fork_wipes()
+        """While it begins with 1, the process is the same, and no system call need tell."""
 
     def is_forked(self) -> bool:
-        """Whether the caller runs in another process. The mark saves a system call."""
-        return not self._mark[0] and self._process != os.getpid()
+        """Whether the caller runs in another process."""
+        return not self.mark[0] and self._process != os.getpid()
 
 
 def _mark_that_a_fork_wipes() -> mmap.mmap | bytes:

@@ -23,9 +23,10 @@ class LightFuture[Result](Future[Result]):
     """Cannot be cancelled. `Future`'s own state is made when `futures.wait` or a blocking call needs it."""
 
     _state = PENDING
-    _value: Result
 
     def __init__(self) -> None:
+        self._value: Result = None  # type: ignore[assignment]
+        """Set here, too: a later attribute would cost each future a dict of its own."""
         self._is_done = False
         self._is_waited_for = False
         self._callbacks: list[Callable[[Any], object]] = []

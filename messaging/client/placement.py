@@ -1,8 +1,8 @@
 """Checks the partition and the timestamp that an application gives a message. Pure."""
 
 import math
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import NamedTuple
 
 from messaging.client.errors import InvalidMessage
 
@@ -18,7 +18,8 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _ALLOWED = "milliseconds since 1970, or a datetime with a time zone"
 
 
-class Placement(NamedTuple):
+@dataclass(frozen=True, slots=True)
+class Placement:
     """A message's partition and timestamp; None where the application leaves it to the producer."""
 
     partition: int | None = None
@@ -31,8 +32,6 @@ DEFAULT = Placement()
 
 def checked(topic: str, partition: object, timestamp: object) -> Placement:
     """Raises a TypeError for a wrong type, and an InvalidMessage for a value that no topic takes."""
-    if partition is None and timestamp is None:
-        return DEFAULT
     return Placement(
         None if partition is None else _partition(topic, partition),
         None if timestamp is None else _timestamp(topic, timestamp),

@@ -3,7 +3,6 @@
 import asyncio
 import atexit
 import logging
-import queue
 import threading
 import time
 from collections import Counter
@@ -23,9 +22,11 @@ from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.other_versions import WouldBlock
 from messaging.client.pacing.pacer import Pacer
-from messaging.client.placement import Placement, Timestamp
+from messaging.client.placement import Timestamp
 from messaging.client.send_arguments import GivenHeaders, argument_error, copied, injected, no_headers, pairs
-from messaging.client.sending.poller import Poller, ReportingThread
+from messaging.client.sending.poller import Poller
+from messaging.client.sending.postponed import Postponed
+from messaging.client.sending.turns import Turns, in_reporting_thread
 from messaging.client.threads import in_event_loop, in_thread
 from messaging.errors import MessagingError
 from messaging.registry.client import UnreachableError
@@ -34,9 +35,6 @@ log = logging.getLogger("messaging.client")
 
 PAUSE_SECONDS = 1.0
 """Pause between requests to a registry that does not answer."""
-MOST_POSTPONED = 100_000
-BEHIND_SECONDS = 10.0
-"""An event loop cannot wait. Its messages are refused while so many wait, and the first for so long."""
 _ROOM_SECONDS = 0.01
 type _Encoded = tuple[bytes | None, bytes | None]
 """Value and key."""
@@ -78,17 +76,13 @@ class Producer:
         """
         results.check_inject(inject)
         self._traced = _traced_sender(tracing)
+        self._turns = Turns()
         self._connect(kafka, registry)
         self._by_handle: dict[Readable, HandleCodec] = {}
         self._inject = inject
         self._origin = Origin()
         self._unseen = Unseen()
-        self._postponed_queue = queue.SimpleQueue[tuple[Delivery, _Encode, Headers] | None]()
-        """Work that would block an event loop; a thread does it in order."""
-        self._postponed: set[Delivery] = set()
-        self._postponed_thread: threading.Thread | None = None
-        self._postponed_since = 0.0
-        """When the first of them was sent."""
+        self._postponed = Postponed()
         self._is_closed = False
         atexit.register(self._close_at_exit)
 
@@ -163,35 +157,33 @@ class Producer:
             TypeError: an argument is unknown, misplaced or of a wrong type.
         """
         codec: _Codec = self._codec
-        if isinstance(topic, Readable):
+        if type(topic) is not str and isinstance(topic, Readable):
             codec, topic = self._codec_of(topic), topic.name
         if misplaced or unknown or not isinstance(topic, str):
             raise argument_error(_SEND, topic, misplaced, unknown)
-        self._check()
-        place = placement.checked(topic, partition, timestamp)
+        delivery = self._new_delivery(topic, partition, timestamp)
+        headers = pairs(headers) if headers else []
         if self._traced:
-            return self._traced(topic, pairs(headers), partial(self._send, codec, topic, place, value, key))
-        return self._send(codec, topic, place, value, key, pairs(headers))
+            return self._traced(topic, headers, partial(self._send, codec, delivery, value, key))
+        return self._send(codec, delivery, value, key, headers)
 
     def _codec_of(self, handle: Readable) -> HandleCodec:
         return self._by_handle.get(handle) or self._by_handle.setdefault(
             handle, HandleCodec(self._codec, handle)
         )
 
-    def _send(
-        self, codec: _Codec, topic: str, place: Placement, value: Any, key: Any, headers: Headers
-    ) -> Delivery:
+    def _send(self, codec: _Codec, delivery: Delivery, value: Any, key: Any, headers: Headers) -> Delivery:
         if self._inject is not no_headers:
             headers = injected(self._inject, headers)
-        if not in_event_loop() or codec.knows(topic):
+        if not in_event_loop() or codec.knows(delivery.topic):
             try:
-                data, key_data = self._encode(codec, topic, value, key)
+                data, key_data = self._encode(codec, delivery, value, key)
             except WouldBlock:
                 pass
             else:
-                return self._write(topic, place, data, key_data, headers)
+                return self._write(delivery, data, key_data, headers)
         copies = deepcopy((value, key))  # the caller may change the value before it is encoded
-        return self._postpone(topic, place, partial(self._encode, codec, topic, *copies), headers)
+        return self._postpone(delivery, partial(self._encode, codec, delivery, *copies), headers)
 
     def send_bytes(
         self,
@@ -205,15 +197,17 @@ class Producer:
         **unknown: Never,
     ) -> Delivery:
         """Writes bytes as they are. Like `send`, it may block, except in an event loop."""
-        topic = name_of(topic)
+        if type(topic) is not str:
+            topic = name_of(topic)
         if unknown or not (isinstance(topic, str) and isinstance(value, _BYTES) and isinstance(key, _BYTES)):
             raise argument_error(_SEND_BYTES, topic, (), unknown)
-        self._check()
-        place = placement.checked(topic, partition, timestamp)
-        value, key = copied(value), copied(key)
+        delivery = self._new_delivery(topic, partition, timestamp)
+        if type(value) is not bytes or type(key) is not bytes:
+            value, key = copied(value), copied(key)
+        headers = pairs(headers) if headers else []
         if self._traced:
-            return self._traced(topic, pairs(headers), partial(self._write, topic, place, value, key))
-        return self._write(topic, place, value, key, pairs(headers))
+            return self._traced(topic, headers, partial(self._write, delivery, value, key))
+        return self._write(delivery, value, key, headers)
 
     def flush(self, timeout: float | None = None) -> None:
         """Waits until each message that was sent before is delivered or refused. The producer stays open.
@@ -226,7 +220,7 @@ class Producer:
             TimeoutError: `timeout` seconds have passed. The messages are still sent.
         """
         self._check()
-        if isinstance(threading.current_thread(), ReportingThread):
+        if in_reporting_thread():
             raise SettingsError("flush() would wait forever in a delivery's callback: call it elsewhere")
         with self._poller.waiting():
             left = wait_for(self._unanswered(), timeout)
@@ -248,9 +242,7 @@ class Producer:
         self._is_closed = True
         try:
             with self._poller.waiting():
-                if self._postponed_thread:
-                    self._postponed_queue.put(None)
-                    self._postponed_thread.join()
+                self._postponed.close()
                 self._poller.close()
         except BaseException:
             self._log_undelivered()
@@ -289,7 +281,7 @@ class Producer:
         settings.check(kafka, registry)
         self._codec = Codec(settings.registry(registry), may_wait=lambda: not in_event_loop())
         self._delivery_seconds = settings.delivery_seconds(kafka)
-        self._poller = (Pacer if settings.may_pace(kafka) else Poller)(settings.producer(kafka))
+        self._poller = (Pacer if settings.may_pace(kafka) else Poller)(settings.producer(kafka), self._turns)
 
     def _close_at_exit(self) -> None:
         """Delivers all messages even if the program ends without `close`."""
@@ -300,7 +292,7 @@ class Producer:
 
     def _unanswered(self) -> list[Delivery]:
         # in this order, because a postponed message is passed on before it is forgotten
-        return [*dict.fromkeys(tuple(self._postponed) + self._poller.in_flight())]
+        return [*dict.fromkeys(tuple(self._postponed.deliveries) + self._poller.in_flight())]
 
     def _log_undelivered(self) -> None:
         if left := Counter(delivery.topic for delivery in self._unanswered() if not delivery.is_expired):
@@ -315,17 +307,26 @@ class Producer:
         if self._is_closed:
             raise SettingsError("this producer is closed: make another one")
 
+    def _new_delivery(self, topic: str, partition: int | None, timestamp: Timestamp | None) -> Delivery:
+        if self._is_closed or not self._origin.mark[0]:
+            self._check()
+        if partition is None and timestamp is None:
+            return Delivery(topic, self._unseen)
+        return Delivery(topic, self._unseen, placement.checked(topic, partition, timestamp))
+
     def _write(
-        self, topic: str, place: Placement, value: bytes | None, key: bytes | None, headers: Headers
+        self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers
     ) -> Delivery:
-        delivery = Delivery(topic, self._unseen, place)
         delivery.sending_thread = threading.get_ident()
-        if self._postponed or not self._poller.offer(delivery, value, key, headers):
+        if self._postponed.deliveries or not self._poller.offer(delivery, value, key, headers):
             # a delivery's callback must not block: it runs in the thread that empties the send queue
-            if in_event_loop() or isinstance(threading.current_thread(), ReportingThread):
-                return self._postpone(topic, place, _encoded(value, key), headers)
+            if in_event_loop() or in_reporting_thread():
+                delivery.sending_thread = None
+                return self._postpone(delivery, _encoded(value, key), headers)
             self._wait_for_room(delivery, value, key, headers)
         delivery.sending_thread = None
+        if self._turns.holder:
+            self._turns.give_way()
         return delivery
 
     def _wait_for_room(
@@ -337,40 +338,19 @@ class Producer:
             time.sleep(_ROOM_SECONDS)
         delivery.refuse(Unavailable(_queue_is_full(delivery.topic)))
 
-    def _postpone(self, topic: str, place: Placement, encode: _Encode, headers: Headers) -> Delivery:
-        delivery = Delivery(topic, self._unseen, place)
-        is_behind = delivery.sent_at - self._postponed_since > BEHIND_SECONDS
-        if is_behind and len(self._postponed) >= MOST_POSTPONED:
-            delivery.refuse(Unavailable(_queue_is_full(topic)))
-            return delivery
-        self._postponed.add(delivery)
-        self._postponed_queue.put((delivery, encode, headers))
-        if self._postponed_thread is None:
-            self._postponed_thread = threading.Thread(
-                target=self._send_postponed, name="messaging-postponed", daemon=True
-            )
-            self._postponed_thread.start()
+    def _postpone(self, delivery: Delivery, encode: _Encode, headers: Headers) -> Delivery:
+        if not self._postponed.add(delivery, lambda: self._wait_for_room(delivery, *encode(), headers)):
+            delivery.refuse(Unavailable(_queue_is_full(delivery.topic)))
         return delivery
 
-    def _send_postponed(self) -> None:
-        while waiting := self._postponed_queue.get():
-            delivery, encode, headers = waiting
-            self._postponed_since = delivery.sent_at
-            try:
-                self._wait_for_room(delivery, *encode(), headers)
-            except Exception as error:  # noqa: BLE001 - the delivery raises it
-                delivery.refuse(error)
-            self._postponed.discard(delivery)
-
-    def _encode(self, codec: _Codec, topic: str, value: Any, key: Any) -> _Encoded:
-        deadline = time.monotonic() + self._delivery_seconds
+    def _encode(self, codec: _Codec, delivery: Delivery, value: Any, key: Any) -> _Encoded:
         while True:
             try:
-                return codec.write(topic, value, key)
+                return codec.write(delivery.topic, value, key)
             except UnreachableError as error:
-                if time.monotonic() + PAUSE_SECONDS > deadline:
+                if time.monotonic() + PAUSE_SECONDS > delivery.sent_at + self._delivery_seconds:
                     raise
-                log.warning("waiting for the schema of %s: %s", topic, error)
+                log.warning("waiting for the schema of %s: %s", delivery.topic, error)
             time.sleep(PAUSE_SECONDS)
 
 

@@ -79,7 +79,8 @@ def of_message(
     """Returns the exception that says why a message was not written."""
     code = error.code()
     topic = delivery.topic
-    partition, timestamp = delivery.placement
+    partition = delivery.placement.partition
+    timestamp = delivery.placement.timestamp
     if code == KafkaError.MSG_SIZE_TOO_LARGE:
         size = len(value or b"")
         message = (

@@ -5,7 +5,8 @@ from collections.abc import Callable, Mapping, Sequence
 from messaging.client import results
 from messaging.client.letters import Headers
 
-type GivenHeaders = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None] | None
+type _Headers = Sequence[tuple[str, bytes | None]] | Mapping[str, bytes | None]
+type GivenHeaders = _Headers | None
 
 
 def copied(content: bytes | str | None) -> bytes | None:
@@ -15,10 +16,8 @@ def copied(content: bytes | str | None) -> bytes | None:
     return content.encode() if isinstance(content, str) else bytes(content)
 
 
-def pairs(headers: GivenHeaders) -> Headers:
+def pairs(headers: _Headers) -> Headers:
     """Returns headers as pairs of name and value."""
-    if not headers:
-        return []
     return list(headers.items() if isinstance(headers, Mapping) else headers)
 
 

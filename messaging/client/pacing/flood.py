@@ -22,14 +22,15 @@ class Flood:
         self._count = 0
         self._counted_from = self._fast_at = self._drained_from = -math.inf
 
-    def note(self, now: float) -> None:
-        """Counts a message."""
+    def note(self, now: float) -> bool:
+        """Counts a message, and returns whether a flood is on."""
         self._count += 1
         if (seconds := now - self._counted_from) >= _WINDOW_SECONDS:
             if self._count > MOST_PER_SECOND * seconds:
                 self._fast_at = now
             self.is_on = now - self._fast_at < _CALM_SECONDS
             self._count, self._counted_from = 0, now
+        return self.is_on
 
     def must_wait(self, now: float) -> bool:
         """Whether a message of a paced topic should wait, so that the pacing can end."""

@@ -1,13 +1,13 @@
 """A paced producer's pollers: the direct one, and the lanes, which are created when a topic needs them."""
 
 import logging
-import threading
 from collections.abc import Mapping
 from typing import Any
 
 from messaging.client.errors import SettingsError
 from messaging.client.pacing.layout import LaneDealer, Layout
 from messaging.client.sending.poller import Poller
+from messaging.client.sending.turns import Turns
 
 log = logging.getLogger("messaging.client")
 
@@ -20,14 +20,14 @@ _OF_LANES = {"linger.ms": 1}
 class Lanes:
     """The pollers by lane. They run the application's callbacks one at a time, as a single poller does."""
 
-    def __init__(self, kafka: Mapping[str, Any]) -> None:
+    def __init__(self, kafka: Mapping[str, Any], turns: Turns) -> None:
         """Raises a SettingsError if librdkafka rejects the settings."""
         self._kafka = kafka
-        self._reporting = threading.RLock()
+        self._turns = turns
         self._dealer = LaneDealer()
         self._partition_counts: dict[tuple[str, int], int] = {}
         """What each lane has last been told, by topic and lane."""
-        self.pollers = {DIRECT: Poller(kafka, self._reporting)}
+        self.pollers = {DIRECT: Poller(kafka, self._turns)}
 
     def look_up(self, topic: str) -> Layout | None:
         """Asks Kafka for a topic's layout, and prepares its lanes; None if Kafka does not say. It blocks."""
@@ -52,7 +52,7 @@ class Lanes:
 
     def _open(self, lanes: set[int]) -> None:
         for lane in lanes - self.pollers.keys():
-            self.pollers = self.pollers | {lane: Poller({**self._kafka, **_OF_LANES}, self._reporting)}
+            self.pollers = self.pollers | {lane: Poller({**self._kafka, **_OF_LANES}, self._turns)}
 
     def close(self) -> None:
         """Waits until each poller has delivered or refused its messages."""

@@ -23,7 +23,7 @@ from messaging.client.pacing.layout import Layout
 from messaging.client.pacing.schedule import Batch, Schedule
 from messaging.client.pacing.topic import Pressure, Routing
 from messaging.client.sending.message import Outgoing
-from messaging.client.sending.poller import ReportingThread
+from messaging.client.sending.turns import ReportingThread, Turns
 
 log = logging.getLogger("messaging.client")
 
@@ -60,9 +60,9 @@ class _Topic:
 class Pacer:
     """The pollers of one producer. Thread-safe."""
 
-    def __init__(self, kafka: Mapping[str, Any]) -> None:
+    def __init__(self, kafka: Mapping[str, Any], turns: Turns) -> None:
         """Connects in the background. Raises a SettingsError if librdkafka rejects the settings."""
-        self._lanes = Lanes(kafka)
+        self._lanes = Lanes(kafka, turns)
         self._direct = self._lanes.pollers[DIRECT]
         self._lock = threading.RLock()
         """Guards the topics and the counts. The callback of a refused message may send, and take it again."""
@@ -93,7 +93,6 @@ class Pacer:
         headers: Headers | None = None,
     ) -> bool:
         """Writes a message unless that would block."""
-        now = time.monotonic()
         delivery.key = key
         with self._lock:
             topic = self._topics.get(delivery.topic) or self._add_topic(delivery.topic)
@@ -101,15 +100,13 @@ class Pacer:
                 topic.routing = None
             if not topic.routing:
                 is_taken = self._direct.offer(delivery, value, key, headers)
-            elif self._flood.must_wait(now):
+            elif self._flood.must_wait(time.monotonic()):
                 return False
             else:
                 is_taken = self._hold(topic.routing, topic, Outgoing(delivery, value, key, headers))
-            if is_taken:
-                self._flood.note(now)
-                is_slow = topic.pressure.note(delivery, now)
-                may_gain = is_slow and not self._flood.is_on and not self._direct.is_throttled
-                if (may_gain or topic.routing) and now >= topic.look_up_at:
+            if is_taken and (not self._flood.note(delivery.sent_at) or topic.routing):
+                may_gain = topic.pressure.note(delivery, delivery.sent_at) and not self._direct.is_throttled
+                if (may_gain or topic.routing) and delivery.sent_at >= topic.look_up_at:
                     self._begin_look_up(topic)
         return is_taken
 

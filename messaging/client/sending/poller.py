@@ -31,6 +31,7 @@ from messaging.client.sending.message import Outgoing, size_of
 from messaging.client.sending.refused_batches import Report
 from messaging.client.sending.screen import MOST_PARKED, Screen
 from messaging.client.sending.throttles import ThrottleWatcher
+from messaging.client.sending.turns import ReportingThread, Turns, in_reporting_thread
 from messaging.client.sending.waiting import Waiting
 
 log = logging.getLogger("messaging.client")
@@ -52,22 +53,12 @@ _EXPIRY_SECONDS = 1.0
 """How often librdkafka looks for messages whose time is over. It gets that long to report them itself."""
 
 
-class ReportingThread(threading.Thread):
-    """A thread that may run the callbacks of deliveries, which therefore must not wait for the producer."""
-
-
-class Poller(ReportingThread):
+class Poller:
     """A producer of librdkafka with its thread. Thread-safe."""
 
-    def __init__(
-        self, kafka: Mapping[str, Any], reporting: AbstractContextManager[Any] | None = None
-    ) -> None:
-        """Connects in the background. Raises a SettingsError if librdkafka rejects the settings.
-
-        It completes deliveries inside `reporting`, a lock that it may share with other pollers.
-        """
-        super().__init__(name="messaging-deliveries", daemon=True)
-        self._reporting = reporting or threading.RLock()
+    def __init__(self, kafka: Mapping[str, Any], turns: Turns) -> None:
+        """Connects in the background. Raises a SettingsError if librdkafka rejects the settings."""
+        self._turns = turns
         self._kafka = {_GAPLESS: settings.is_idempotent(kafka), **kafka}
         self._login = LoginWatcher(self._kafka)
         self._brokers = BrokerWatcher(self._kafka)
@@ -94,7 +85,8 @@ class Poller(ReportingThread):
         """Sends each message in its own batch."""
         self._bound_on_report = self._on_report  # once, and not for each message
         self._closing = threading.Event()
-        self.start()
+        self._thread = ReportingThread(target=self._run, name="messaging-deliveries", daemon=True)
+        self._thread.start()
 
     def offer(
         self,
@@ -151,11 +143,11 @@ class Poller(ReportingThread):
             if delivery.is_interrupted:
                 self._unanswered.pop(delivery, None)
         self._closing.set()
-        self.join()
+        self._thread.join()
         if self._single:
             self._single.close()
 
-    def run(self) -> None:
+    def _run(self) -> None:
         """Receives reports until none are left."""
         while not self._closing.is_set() or not all(each.is_expired for each in tuple(self._unanswered)):
             try:
@@ -193,15 +185,17 @@ class Poller(ReportingThread):
             self._refuse(Outgoing(delivery, value, key, headers), KafkaError(_TIMED_OUT))
             return True
         place = delivery.placement
+        on_report = MethodType(self._bound_on_report, delivery)  # like `partial`, at a fraction of its cost
         try:
-            self._producer.produce(
+            self._producer.produce(  # without keywords, which would make the call half as costly again
                 delivery.topic,
                 value,
                 key,
                 delivery.chosen_partition if place.partition is None else place.partition,
-                MethodType(self._bound_on_report, delivery),  # like `partial`, at a fraction of its cost
-                timestamp=place.timestamp or delivery.created_ms,
-                headers=headers or None,
+                on_report,
+                on_report,  # as `on_delivery`, its other name
+                place.timestamp or delivery.created_ms,
+                headers or None,
             )
         except BufferError:
             if len(self._producer):
@@ -251,7 +245,7 @@ class Poller(ReportingThread):
         return True
 
     def _send_alone(self, message: Outgoing) -> bool:
-        self._single = self._single or Poller(self._kafka | _ONE_BY_ONE, self._reporting)
+        self._single = self._single or Poller(self._kafka | _ONE_BY_ONE, self._turns)
         is_taken = self._single.offer(message.delivery, message.value, message.key, message.headers)
         if is_taken:
             self._unanswered.pop(message.delivery, None)
@@ -272,6 +266,8 @@ class Poller(ReportingThread):
             if error.args[0].code() != _REFUSED_BATCH:
                 self._failure = error.args[0]
                 log.error("librdkafka gave up, and another producer takes over: %s", self._failure.str())  # noqa: TRY400
+        finally:
+            self._turns.end(self)
         if self._throttles.needs_successor:
             self._give_up_producer()
         if self._brokers.take_loss():
@@ -336,10 +332,13 @@ class Poller(ReportingThread):
         for delivery in tuple(self._unanswered):
             if delivery.sent_at < latest and not delivery.is_expired:
                 reason = refusals.of_message(KafkaError(_TIMED_OUT), delivery, None, None, self._kafka)
-                self._complete(delivery, Delivery.expire, reason)
+                with self._turns.lock:
+                    self._complete(delivery, Delivery.expire, reason)
 
     def _on_report(self, delivery: Delivery, error: Any, record: Any) -> None:
         """Must not raise, because an exception ends librdkafka's poll."""
+        if self._turns.holder is not self:
+            self._turns.begin(self)
         if self._credit and (error is None or error.code() > 0):  # Kafka has answered
             self._credit.earn(size_of(record.value(), record.key(), self._unanswered.get(delivery)))
         if error is not None:
@@ -371,16 +370,15 @@ class Poller(ReportingThread):
             delivery.error_code = error.code()
             reason = refusals.of_message(error, delivery, message.value, message.key, self._kafka)
         # A sender must not wait for the lock: its holder may be a callback that waits to send.
-        is_sender = not isinstance(threading.current_thread(), ReportingThread)
-        self._complete(delivery, Delivery.refuse, reason, nullcontext() if is_sender else None)
+        with self._turns.lock if in_reporting_thread() else nullcontext():
+            self._complete(delivery, Delivery.refuse, reason)
 
     def _complete[Result](
-        self, delivery: Delivery, method: Callable[[Delivery, Result], None], result: Result, lock: Any = None
+        self, delivery: Delivery, method: Callable[[Delivery, Result], None], result: Result
     ) -> None:
         """Calls a method that runs the application's callbacks."""
         try:
-            with lock or self._reporting:
-                method(delivery, result)
+            method(delivery, result)
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
         finally:

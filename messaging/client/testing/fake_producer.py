@@ -14,7 +14,7 @@ from messaging.client.errors import SettingsError
 from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.message import Message
-from messaging.client.placement import Placement, Timestamp
+from messaging.client.placement import Timestamp
 from messaging.client.producer import Producer, _Encode
 from messaging.client.reading import Reading
 from messaging.client.send_arguments import GivenHeaders
@@ -176,20 +176,20 @@ class FakeProducer(Producer):
         self._poller = cast("Any", self._topics)
 
     def _write(
-        self, topic: str, place: Placement, value: bytes | None, key: bytes | None, headers: Headers
+        self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers
     ) -> Delivery:
         with self._lock:
+            topic = delivery.topic
             records = self._topics.records.get(topic, [])
             count = len(records)
-            delivery = super()._write(topic, place, value, key, headers)
+            super()._write(delivery, value, key, headers)
             self.sent += (Sent(topic, new.key(), new.value(), new.headers()) for new in records[count:])
         return delivery
 
-    def _postpone(self, topic: str, place: Placement, encode: _Encode, headers: Headers) -> Delivery:
+    def _postpone(self, delivery: Delivery, encode: _Encode, headers: Headers) -> Delivery:
         """Needs no thread, as nothing blocks."""
         try:
-            return self._write(topic, place, *encode(), headers)
+            return self._write(delivery, *encode(), headers)
         except Exception as error:  # noqa: BLE001 - the delivery raises it
-            delivery = Delivery(topic, self._unseen, place)
             delivery.refuse(error)
             return delivery

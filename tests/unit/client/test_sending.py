@@ -1,17 +1,18 @@
 """What a producer sends while Kafka throttles it, and after Kafka has refused a batch."""
 
 import asyncio
+import threading
 import time
+from contextlib import contextmanager
 from random import Random
 
 import pytest
 from confluent_kafka import KafkaError
 
 from messaging.client import Producer, Unavailable
-from messaging.client import producer as producer_module
 from messaging.client.delivery import Delivery, Unseen
 from messaging.client.placement import Placement
-from messaging.client.sending import allowance, refused_batches
+from messaging.client.sending import allowance, postponed, refused_batches, turns
 from messaging.client.sending.allowance import (
     CALM_SECONDS,
     FIRST_BYTES,
@@ -23,6 +24,7 @@ from messaging.client.sending.allowance import (
 from messaging.client.sending.message import Outgoing
 from messaging.client.sending.refused_batches import Report
 from messaging.client.sending.screen import Accepted, Screen
+from messaging.client.threads import started
 from tests.fakes.client_brokers import Broker
 from tests.support import harness
 
@@ -227,11 +229,49 @@ def test_an_event_loop_cannot_pile_up_messages_without_end(broker, topic, monkey
             broker.start()
             return await asyncio.gather(*sent, return_exceptions=True)
 
-    monkeypatch.setattr(producer_module, "MOST_POSTPONED", 5)
-    monkeypatch.setattr(producer_module, "BEHIND_SECONDS", 0)
+    monkeypatch.setattr(postponed, "MOST_POSTPONED", 5)
+    monkeypatch.setattr(postponed, "BEHIND_SECONDS", 0)
     broker.stop()
 
     results = asyncio.run(main())
 
     assert results[:6] == [*range(6)]
     assert all(isinstance(error, Unavailable) for error in results[6:])
+
+
+@contextmanager
+def amid_reports(broker, topic):
+    """A producer whose thread stays in a delivery's callback until the event is set."""
+    began, may_end = threading.Event(), threading.Event()
+    with Producer(broker.kafka) as producer:
+        broker.stop()
+        producer.send_bytes(topic, b"").add_done_callback(lambda _: (began.set(), may_end.wait(30)))
+        broker.start()
+        assert began.wait(10)
+        try:
+            yield producer, may_end
+        finally:
+            may_end.set()
+
+
+def test_a_busy_sender_pauses_until_the_reports_are_taken(broker, topic, monkeypatch):
+    monkeypatch.setattr(turns, "PAUSE_SECONDS", 30)
+    with amid_reports(broker, topic) as (producer, may_end):
+        for _ in range(turns.MESSAGES_PER_PAUSE - 1):
+            producer.send_bytes(topic, b"")
+        last = started(lambda: producer.send_bytes(topic, b""))
+        with pytest.raises(TimeoutError):
+            last.result(0.05)
+
+        may_end.set()
+
+        assert last.result(10).result(10) == turns.MESSAGES_PER_PAUSE
+
+
+def test_a_callback_that_waits_for_a_busy_sender_does_not_stop_it(broker, topic):
+    with amid_reports(broker, topic) as (producer, _):
+        sending = started(lambda: [producer.send_bytes(topic, b"") for _ in range(1000)])
+
+        deliveries = sending.result(10)
+
+    assert [delivery.result(0) for delivery in deliveries] == [*range(1, 1001)]
