@@ -18,9 +18,10 @@ const FAMILIES: Partial<Record<Type["kind"], string>> = {
 /** Getters may make new objects without end. */
 const DEEPEST_GETTER = 4;
 
-type RecordClass = new (...fields: unknown[]) => object;
+export type RecordClass = new (...fields: unknown[]) => object;
 const classes = new WeakMap<RecordType, RecordClass>();
 const copiesOfInstances = new WeakSet<object>();
+let compilations = 0;
 
 /** A value of a union with the name of its branch as the only property. */
 export class Branch {
@@ -42,16 +43,27 @@ export function isWrapped({ branches }: Union): boolean {
 export function classOf(type: RecordType): RecordClass {
   const known = classes.get(type);
   if (known) return known;
-  const assignments = type.fields.map(({ name }, place) =>
-    name === "__proto__" ? `setOwn(this, "__proto__", v${place});` : `this[${JSON.stringify(name)}] = v${place};`,
-  );
-  const source = `return function (${type.fields.map((_, place) => `v${place}`).join()}) { ${assignments.join(" ")} }`;
-  const recordClass = new Function("setOwn", source)(setOwn) as RecordClass;
+  const recordClass = classWith(type.fields.map(({ name }) => name));
   const name = shortName(type.name).replace(/^./, (first) => first.toUpperCase());
   Object.defineProperty(recordClass, "name", { value: name });
   if (type.isError) Object.setPrototypeOf(recordClass.prototype, Object.assign(Object.create(Error.prototype), { name }));
   classes.set(type, recordClass);
   return recordClass;
+}
+
+/**
+ * A class whose constructor takes these properties in their order. V8 makes a slow dictionary of an object that a loop
+ * gives many properties. The names are passed as values, so a schema's text never becomes code.
+ */
+export function classWith(names: string[]): RecordClass {
+  const assignments = names.map((name, place) => (name === "__proto__" ? `setOwn(this, n${place}, v${place});` : `this[n${place}] = v${place};`));
+  const listOf = (letter: string): string => names.map((_, place) => letter + place).join();
+  return compiled(`const [${listOf("n")}] = names; return function (${listOf("v")}) { ${assignments.join(" ")} }`, { names, setOwn }) as RecordClass;
+}
+
+/** Runs source code that sees these constants. The number keeps V8 from optimising equal sources as one function. */
+export function compiled(source: string, constants: Record<string, unknown>): unknown {
+  return new Function(...Object.keys(constants), `${source} // ${++compilations}`)(...Object.values(constants));
 }
 
 /** Sets a property, also one that is called `__proto__`. */

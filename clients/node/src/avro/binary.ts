@@ -1,11 +1,9 @@
 /** Reads and writes Avro's binary encoding of single values. */
 
-import { isUtf8 } from "node:buffer";
+import { readUtf8, utf8Length, writeUtf8 } from "../utf8";
 
 /** Any number of values that take no bytes would fit into a message. */
 const MOST_WITHOUT_BYTES = 100_000;
-/** Up to this length, a loop is faster than a call into Node.js. */
-const SHORT_TEXT = 24;
 
 /** A BigInt only beyond 2^53. */
 export function whole(number: bigint): number | bigint {
@@ -61,10 +59,8 @@ export class Input {
   }
 
   string(): string {
-    const { data } = this;
-    const start = this.#skip(this.int());
-    const text = data.toString("utf8", start, this.at);
-    if (text.includes("\ufffd") && !isUtf8(data.subarray(start, this.at))) throw new Error("a string is not UTF-8");
+    const text = readUtf8(this.data, this.#skip(this.int()), this.at);
+    if (text === undefined) throw new Error("a string is not UTF-8");
     return text;
   }
 
@@ -101,10 +97,14 @@ export class Input {
 /** Collects values. Setting `at` back drops what was written since. */
 export class Output {
   at = 0;
-  #data = Buffer.allocUnsafe(128);
+  #data = Buffer.allocUnsafeSlow(1024);
+  #view = new DataView(this.#data.buffer);
 
+  /** A copy of what was written. */
   get bytes(): Buffer {
-    return this.#data.subarray(0, this.at);
+    const bytes = Buffer.allocUnsafe(this.at);
+    this.#data.copy(bytes, 0, 0, this.at);
+    return bytes;
   }
 
   long(number: number | bigint): void {
@@ -126,28 +126,41 @@ export class Output {
   }
 
   float(number: number): void {
-    this.at = this.#room(4).writeFloatLE(number, this.at);
+    this.#room(4);
+    this.#view.setFloat32(this.at, number, true);
+    this.at += 4;
   }
 
   double(number: number): void {
-    this.at = this.#room(8).writeDoubleLE(number, this.at);
+    this.#room(8);
+    this.#view.setFloat64(this.at, number, true);
+    this.at += 8;
   }
 
   fixed(bytes: Uint8Array): void {
-    this.#room(bytes.length).set(bytes, this.at);
+    const data = this.#room(bytes.length);
+    // For a header or a default, a loop is faster.
+    if (bytes.length > 8) data.set(bytes, this.at);
+    else for (let place = 0; place < bytes.length; place++) data[this.at + place] = bytes[place]!;
     this.at += bytes.length;
   }
 
   string(text: string): void {
-    const length = Buffer.byteLength(text);
+    const length = utf8Length(text);
     this.long(length);
-    const data = this.#room(length);
-    if (length > SHORT_TEXT || length !== text.length) this.at += data.write(text, this.at);
-    else for (let place = 0; place < length; place++) data[this.at++] = text.charCodeAt(place);
+    writeUtf8(text, length, this.#room(length), this.at);
+    this.at += length;
   }
 
   #room(count: number): Buffer {
-    if (this.at + count > this.#data.length) this.#data = Buffer.concat([this.bytes], 2 * this.at + count);
+    if (this.at + count > this.#data.length) this.#grow(2 * this.at + count);
     return this.#data;
+  }
+
+  #grow(size: number): void {
+    const data = Buffer.allocUnsafeSlow(size);
+    this.#data.copy(data, 0, 0, this.at);
+    this.#data = data;
+    this.#view = new DataView(data.buffer);
   }
 }

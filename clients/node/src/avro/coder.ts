@@ -1,7 +1,7 @@
 /** Avro as a language of streams. */
 
 import { Input } from "./binary";
-import { Decoders } from "./decoder";
+import { type Decode, Decoders } from "./decoder";
 import { encode } from "./encoder";
 import { InvalidMessage } from "../errors";
 import { fingerprint } from "./fingerprint";
@@ -18,6 +18,8 @@ class AvroCoder implements Coder {
   readonly #type: Type;
   readonly #header: Buffer;
   readonly #decoders: Decoders;
+  /** Most messages have the same reader as the one before. */
+  #last: { reader: AvroCoder; decode: Decode } | undefined;
 
   constructor({ id, header, schema, shared, isLogical, isExact }: Source) {
     const named = new Map<string, Type>();
@@ -30,7 +32,8 @@ class AvroCoder implements Coder {
 
   read(bytes: Buffer, reader: this): unknown {
     const input = new Input(bytes, HEADER);
-    const value = this.#decoders.of(this.#type, reader.#type)(input);
+    if (this.#last?.reader !== reader) this.#last = { reader, decode: this.#decoders.of(this.#type, reader.#type) };
+    const value = this.#last.decode(input);
     if (input.at < bytes.length) throw new Error(`${bytes.length - input.at} bytes are left over`);
     return value;
   }

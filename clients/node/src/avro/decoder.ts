@@ -5,7 +5,7 @@ import { encodedDefault } from "./encoder";
 import { Mismatch } from "../language";
 import { fromStored } from "./logical";
 import { type Enum, logicalOf, nameOf, type RecordType, shortName, type Type, type Union } from "./schema";
-import { Branch, classOf, isWrapped, setOwn } from "../values";
+import { Branch, classOf, compiled, isWrapped, setOwn } from "../values";
 
 export type Decode = (input: Input) => unknown;
 
@@ -111,7 +111,7 @@ export class Decoders {
         if (input.at === start) input.countEmpty();
         return new Record(${values.join()});
       };`;
-    return new Function("Record", "steps", source)(classOf(reader), steps) as Decode;
+    return compiled(source, { Record: classOf(reader), steps }) as Decode;
   }
 }
 

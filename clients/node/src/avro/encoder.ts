@@ -20,7 +20,8 @@ const CONVERTED = 2;
 const ROUNDED = 3;
 /** March 1973. A smaller number with a fraction is no time in its field's unit: it may be seconds. */
 const EARLIEST_NS = 10n ** 17n;
-const LONE_SURROGATE = /\p{Surrogate}/u;
+/** The memory of a larger message is not kept for the next one. */
+const MOST_KEPT_BYTES = 64 * 1024;
 
 class Writing extends Output {
   leeway = ROUNDED;
@@ -51,10 +52,15 @@ class Misfit {
 
 const encoders = new WeakMap<Type, Encode>();
 const defaults = new WeakMap<Field, Buffer | undefined>();
+/** Undefined while it is in use: a default is encoded in the midst of another value. */
+let spare: Writing | undefined;
 
 /** A value as Avro data behind a header. Throws InvalidMessage with all that does not fit; `what` names the value. */
 export function encode(type: Type, value: unknown, header: Buffer, what: "message" | "key" = "message", dropped?: Dropped): Buffer {
-  const out = new Writing();
+  const out = spare ?? new Writing();
+  spare = undefined;
+  out.at = 0;
+  out.hasMetUnknown = false;
   out.dropped = dropped && [];
   out.fixed(header);
   try {
@@ -65,6 +71,7 @@ export function encode(type: Type, value: unknown, header: Buffer, what: "messag
     throw new (out.hasMetUnknown && what === "message" ? UnknownMember : InvalidMessage)(Misfit.at(undefined, error).faults.map(({ path, problem }) => `${place(path)} ${problem()}`).join("; "));
   }
   if (dropped) for (const [owner, name] of out.dropped ?? []) noteDropped(dropped, owner, name);
+  if (out.at <= MOST_KEPT_BYTES) spare = out;
   return out.bytes;
 }
 
@@ -207,7 +214,7 @@ function losesSign(out: Writing, value: unknown): boolean {
 }
 
 function isText(value: unknown): value is string {
-  return typeof value === "string" && !LONE_SURROGATE.test(value);
+  return typeof value === "string" && value.isWellFormed();
 }
 
 /** Takes decimals, dates and times in the forms that programs have, besides the stored ones. */
@@ -290,6 +297,7 @@ function unionEncoder(type: Union): Encode {
 
   return (out, value) => {
     if (value === null && encodeNull) return encodeNull(out, value);
+    if (typeof value !== "object") return encodeUnnamed(out, value);
     const names = isObject(value) ? Object.keys(value) : [];
     const encodeNamed = names.length === 1 && named.get(names[0]!);
     if (!encodeNamed) return encodeUnnamed(out, value);
