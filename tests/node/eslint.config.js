@@ -37,7 +37,7 @@ const NOT_LINTED = [
   "clients/node/src/consuming/processor.ts",
   "clients/node/src/sending/producer.ts",
   "clients/node/src/protobuf/coder.ts",
-  "clients/node/src/protobuf/values.ts",
+  "clients/node/src/protobuf/generated.ts",
   "clients/node/src/consuming/reader.ts",
   "clients/node/src/refusals.ts",
   "clients/node/src/registry.ts",

@@ -1,10 +1,14 @@
 const assert = require("node:assert/strict");
 const { test } = require("node:test");
 
+const { fromBinary } = require("@bufbuild/protobuf");
 const { AnySchema, DoubleValueSchema, Int64ValueSchema, OptionSchema, StructSchema, TimestampSchema, UninterpretedOptionSchema } = require("@bufbuild/protobuf/wkt");
 
 const { coder } = require("../dist/json/coder");
-const { messageOf } = require("../dist/protobuf/values");
+const { encode } = require("../dist/protobuf/writer");
+
+/** What the library reads in the data of a value. */
+const messageOf = (type, value) => fromBinary(type, encode(type, value, Buffer.alloc(0)));
 
 test("Protobuf refuses what it would write as something else", () => {
   assert.equal(messageOf(TimestampSchema, "1970-01-02T00:00:00Z").seconds, 86_400n);
@@ -38,4 +42,12 @@ test("Protobuf rounds no whole number", () => {
   assert.throws(() => messageOf(UninterpretedOptionSchema, { negative_int_value: 21.9 }), /negative_int_value/);
   assert.throws(() => messageOf(DoubleValueSchema, 2n ** 53n + 1n), /2\^53/);
   assert.throws(() => messageOf(Int64ValueSchema, 2 ** 53 + 2), /2\^53/);
+});
+
+test("JSON is validated as it is written, not as the program has it", () => {
+  const json = coder({ id: 1, header: Buffer.alloc(5), schema: '{ "required": ["n"], "properties": { "n": { "type": "array" } } }', shared: new Map() });
+
+  assert.throws(() => json.write(Object.defineProperty({}, "n", { value: [] })), /required property 'n'/);
+  assert.throws(() => json.write({ n: Object.assign([], { toJSON: () => 1 }) }), /n must be array/);
+  assert.throws(() => json.write({ n: [], "\ud800": 1 }), /half of a character/);
 });

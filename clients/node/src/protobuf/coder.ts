@@ -8,8 +8,10 @@ import { InvalidMessage } from "../errors";
 import { type Coder, type Dropped, failureOf, HEADER, Mismatch, OnlySource, type Source, UnknownMember } from "../language";
 import { BUILT_IN } from "./builtIn";
 import { complete } from "./descriptors";
-import { checkGenerated, messageOf, type Read, readerOf, UnknownField } from "./values";
+import { checkGenerated } from "./generated";
+import { Readers } from "./reader";
 import { addWritten, conflict, hasMore, outline } from "./versions";
+import { encode, UnknownField } from "./writer";
 
 const BASE64 = /^[A-Za-z0-9+/]+={0,2}$/;
 /** Comments, strings, the package, the names of messages, and braces. */
@@ -50,8 +52,7 @@ async function chosen(names: string[], isChosen: (message: string) => Promise<bo
 class ProtobufCoder implements Coder {
   readonly id: number;
   readonly #prefix: Buffer;
-  readonly #readers = new Map<DescMessage, Read>();
-  readonly #isLogical: boolean;
+  readonly #readers: Readers;
   readonly #isExact: boolean;
   /** For each reader's message: this file's, if it has fields that the reader lacks. */
   readonly #fuller = new Map<DescMessage, DescMessage | undefined>();
@@ -65,7 +66,7 @@ class ProtobufCoder implements Coder {
     private readonly index = 0,
   ) {
     this.id = id;
-    this.#isLogical = isLogical;
+    this.#readers = new Readers(isLogical);
     this.#isExact = isExact;
     this.#prefix = Buffer.concat([header, index ? new BinaryWriter().sint32(1).sint32(index).finish() : Buffer.of(0)]);
   }
@@ -76,18 +77,17 @@ class ProtobufCoder implements Coder {
 
   /** Fields are found by their numbers, so the reader's schema decodes the bytes itself. */
   read(bytes: Buffer, reader: this): unknown {
-    const [name, data] = this.#find(bytes);
+    const [name, start] = this.#find(bytes);
     const type = reader.file?.messages[reader.index];
     if (type?.typeName !== name) throw new Mismatch(`it is the message ${name}`);
-    const value = reader.#decoded(type, data);
+    const value = reader.#decoded(type, bytes, start);
     const written = reader.id === this.id || this.#isExact ? undefined : this.#fullerThan(type);
-    if (written) addWritten(type, written, value, this.#decoded(written, data));
+    if (written) addWritten(type, written, value, this.#decoded(written, bytes, start));
     return value;
   }
 
-  #decoded(type: DescMessage, data: Buffer): Record<string, unknown> {
-    const read = this.#readers.get(type) ?? readerOf(type, this.#readers, this.#isLogical);
-    return read(fromBinary(type, data, { readUnknownFields: false })) as Record<string, unknown>;
+  #decoded(type: DescMessage, bytes: Buffer, start: number): Record<string, unknown> {
+    return this.#readers.read(type, bytes, start) as Record<string, unknown>;
   }
 
   #fullerThan(type: DescMessage): DescMessage | undefined {
@@ -106,18 +106,19 @@ class ProtobufCoder implements Coder {
   }
 
   readAs(bytes: Buffer, generated: unknown): unknown {
-    const [name, data] = this.#find(bytes);
+    const [name, start] = this.#find(bytes);
     const type = generated as DescMessage | undefined;
     if (type?.kind !== "message" || type.typeName !== name) throw new TypeError(`the message is a ${name}: give its generated schema`);
-    return fromBinary(type, data);
+    return fromBinary(type, bytes.subarray(start));
   }
 
   write(value: unknown, dropped?: Dropped): Buffer {
     const type = this.file!.messages[this.index];
     try {
       if (!type) throw new Error(`schema ${this.id} has no message`);
-      if (isMessage(value)) checkGenerated(type, value);
-      return Buffer.concat([this.#prefix, toBinary(type, isMessage(value) ? value : messageOf(type, value, dropped))]);
+      if (!isMessage(value)) return encode(type, value, this.#prefix, dropped);
+      checkGenerated(type, value);
+      return Buffer.concat([this.#prefix, toBinary(type, value)]);
     } catch (error) {
       throw new (error instanceof UnknownField ? UnknownMember : InvalidMessage)((error as Error).message);
     }
@@ -127,15 +128,15 @@ class ProtobufCoder implements Coder {
     return this.read(bytes, this);
   }
 
-  /** The name of the message in the bytes, and its data. */
-  #find(bytes: Buffer): [string, Buffer] {
-    if (bytes[HEADER] === 0 && this.names[0]) return [this.names[0], bytes.subarray(HEADER + 1)];
+  /** The name of the message in the bytes, and where its data begins. */
+  #find(bytes: Buffer): [string, number] {
+    if (bytes[HEADER] === 0 && this.names[0]) return [this.names[0], HEADER + 1];
     const input = new BinaryReader(bytes.subarray(HEADER));
     const count = input.sint32();
     const name = this.names[input.sint32()];
     if (!name || count < 1) throw new Error("it names none of its messages");
     if (count > 1) throw new Mismatch(`it is a message inside ${name}`);
-    return [name, bytes.subarray(HEADER + input.pos)];
+    return [name, HEADER + input.pos];
   }
 }
 

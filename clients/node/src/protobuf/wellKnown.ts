@@ -6,7 +6,7 @@
 
 import { types } from "node:util";
 
-import type { JsonValue } from "@bufbuild/protobuf";
+import type { DescMessage, JsonValue } from "@bufbuild/protobuf";
 
 import { isObject, text } from "../values";
 
@@ -16,6 +16,10 @@ const NOTATIONS: Record<string, [pattern: RegExp, takes: string]> = {
   FieldMask: [/^[^_\x80-\uffff]*$/, 'paths in camel case, such as "id,place.roomName"'],
 };
 const HALF_A_PAIR = /\p{Surrogate}/u;
+
+export function hasJsonNotation({ typeName }: DescMessage): boolean {
+  return /^google\.protobuf\.(Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.test(typeName);
+}
 
 /** The JSON for a value of the type `name`, which may be `levels` deep. */
 export function jsonOf(name: string, given: unknown, levels: number): JsonValue {
