@@ -1,14 +1,13 @@
 /** JSON Schema: after the schema's id comes UTF-8 text, which is validated in both directions. */
 
-import { isUtf8 } from "node:buffer";
-
 import type { ValidateFunction } from "ajv";
 
 import { InvalidMessage } from "../errors";
 import { Inspector, type Members, placeOf, put } from "./members";
 import { compiled, normalForm, passes } from "./validation";
-import { type Dialect, DIALECTS, exact, judged, LARGE, MAY_BE_LARGE, withWholeCharacters } from "./values";
+import { type Dialect, DIALECTS, exact, isPlain, judged, LARGE, MAY_BE_LARGE, withWholeCharacters } from "./values";
 import { type Coder, failureOf, HEADER, Mismatch, type Source, UnknownMember } from "../language";
+import { readUtf8, utf8Of } from "../utf8";
 import { isInstance, isObject, text } from "../values";
 
 const DEEPEST = 100;
@@ -39,18 +38,18 @@ class JsonCoder implements Coder {
   }
 
   read(bytes: Buffer, reader: this): unknown {
-    const data = bytes.subarray(HEADER);
-    if (!isUtf8(data)) throw new Error("it is not valid UTF-8");
-    const json = data.toString();
-    const value = parsed(json);
-    const holder = judged(json, value, "current");
+    const json = readUtf8(bytes, HEADER);
+    if (json === undefined) throw new Error("it is not valid UTF-8");
+    const value: unknown = JSON.parse(json);
+    const isUsual = isPlain(value, DEEPEST);
+    const holder: [unknown] = isUsual ? [value] : judged(json, parsed(json), "current");
     if (!passes(this.#validate, holder) && !this.#takes(json, value, [false])) {
       throw new InvalidMessage(`it breaks its schema ${this.id}: ${this.#faults(holder)}`);
     }
     if (!this.#isSame.has(reader)) this.#isSame.set(reader, this.fingerprint() === reader.fingerprint());
     const fits = this.#isSame.get(reader) || passes(reader.#validate, holder);
     if (!fits && !reader.#takes(json, value, [true, false])) throw new Mismatch(faults(reader.#validator("current", true)));
-    const whole = MAY_BE_LARGE.test(json) ? exact(json) : value;
+    const whole = !isUsual && MAY_BE_LARGE.test(json) ? exact(json) : value;
     if (!fits && reader.source.isExact) for (const pointer of reader.#inspect(holder).unknown) put(whole, pointer, undefined);
     return whole;
   }
@@ -71,11 +70,12 @@ class JsonCoder implements Coder {
 
   write(value: unknown): Buffer {
     try {
-      let json = jsonOf(value);
+      const isUsual = isPlain(value, DEEPEST);
+      let json = isUsual ? JSON.stringify(value) : jsonOf(value);
       if (withWholeCharacters(json) !== json) throw new Error("a text has half of a character, which UTF-8 cannot hold");
-      const holder = judged(json, parsed(json), "current");
+      const holder: [unknown] = isUsual ? [value] : judged(json, parsed(json), "current");
       if (!passes(this.#validate, holder)) json = this.#withoutNulls(value, json, holder);
-      return Buffer.concat([this.source.header, Buffer.from(json)]);
+      return utf8Of(json, this.source.header);
     } catch (error) {
       throw error instanceof InvalidMessage ? error : new InvalidMessage(`the message is not valid JSON: ${(error as Error).message}`);
     }

@@ -22,6 +22,29 @@ const ESCAPE = /\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\./gi;
 /** The BigInts of each object or array in which doubles stand for them. */
 const largeMembers = new WeakMap<object, Map<string, bigint>>();
 
+/**
+ * Whether a value is the same after `JSON.stringify` and `JSON.parse`, has no large number and no half of a character, and
+ * is at most so deep. A validator can judge it as it is.
+ */
+export function isPlain(value: unknown, levels: number): boolean {
+  if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  if (typeof value === "string") return value.isWellFormed();
+  if (typeof value !== "object" || value === null) return value === null || typeof value === "boolean";
+  if (!levels || "toJSON" in value) return false;
+  if (Array.isArray(value)) {
+    for (const item of value) if (!isPlain(item, levels - 1)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false;
+  let count = 0;
+  for (const name in value) {
+    if (!name.isWellFormed() || !isPlain((value as Record<string, unknown>)[name], levels - 1)) return false;
+    count++;
+  }
+  // A validator sees the properties that are not enumerable, but JSON lacks them.
+  return count === Object.getOwnPropertyNames(value).length;
+}
+
 /** Parses JSON with a BigInt for each whole number beyond 2^53. */
 export function exact(json: string): unknown {
   return JSON.parse(marked(json), (_, part: unknown) => unmarked(part));
