@@ -3,10 +3,8 @@
  * the first step is the registry's affair and says nothing about the message; what fails in the second is the message's.
  */
 
-import { isUtf8 } from "node:buffer";
-
 import { coderOf, headerOf } from "./coders";
-import { type Encoded, plainMessage, withKey } from "./encoding";
+import { type Encoded, plainMessage, textOfKey, withKey } from "./encoding";
 import { InvalidMessage, RegistryError, SettingsError, Unreadable } from "./errors";
 import { coderOfHandle, registeredCoder } from "./handleSchemas";
 import { type Coder, HEADER, Mismatch, OnlySource, type Source, Uncompilable, Unusable } from "./language";
@@ -14,6 +12,7 @@ import { streamOf } from "./letters";
 import { UNLESS_RECOVERING } from "./refusals";
 import { isForbidden, type Registered, Registry, type RegistrySettings, type Schemas } from "./registry";
 import type { StreamHandle } from "./streamHandle";
+import { subjectsOf } from "./subjects";
 import { isObject, snapshot } from "./values";
 import { Versions, type Written } from "./versions";
 
@@ -43,8 +42,6 @@ export class Codec {
   #isWriter = false;
   readonly #writers = new WeakMap<StreamHandle, Codec>();
   readonly #readers = new Map<string, Coder | undefined>();
-  /** The subjects of the topics' keys. */
-  readonly #keySubjects = new Map<string, string>();
   readonly #absent = new Map<number, string>();
   /** Why the schemas with these ids could not be used when they were last fetched. */
   readonly #unusable = new Map<number, string>();
@@ -82,8 +79,15 @@ export class Codec {
 
   /** The schema that a subject had when it was first seen; undefined if there is none yet. */
   newest(subject: string): Promise<Coder | undefined> {
+    return this.#current(subject).schema;
+  }
+
+  #current(subject: string): Newest {
     const known = this.#newest.get(subject);
-    if (known && this.now() < known.until) return known.schema;
+    return known && (known.until === Infinity || this.now() < known.until) ? known : this.#ask(subject, known);
+  }
+
+  #ask(subject: string, known: Newest | undefined): Newest {
     const asked = this.#handle
       ? this.#ofHandle(this.#handle, subject)
       : this.#registry.version(subject, "latest").then((found) => found && this.#ofSubject(subject, found));
@@ -103,7 +107,7 @@ export class Codec {
         else this.#newest.delete(subject);
       },
     );
-    return newest.schema;
+    return newest;
   }
 
   /** Rejects if the registry does not let this client read a subject. */
@@ -146,14 +150,9 @@ export class Codec {
 
   #knowsKey(topic: string, id: number): boolean {
     if (!id) return true;
-    const newest = this.#newest.get(this.#keySubject(topic));
+    const newest = this.#newest.get(subjectsOf(topic).streamKey);
     if (!newest || !("found" in newest)) return false;
     return newest.found ? !newest.found.writeKey || this.#schemas.has(id) : this.now() < newest.until;
-  }
-
-  #keySubject(topic: string): string {
-    if (!this.#keySubjects.has(topic)) this.#keySubjects.set(topic, `${streamOf(topic)}-key`);
-    return this.#keySubjects.get(topic)!;
   }
 
   #knows(id: number): boolean {
@@ -177,10 +176,11 @@ export class Codec {
   /** A key by its own schema, if its stream has one for keys and it fits. Else text or bytes. */
   key(topic: string, bytes: Buffer | null): unknown {
     if (bytes === null) return null;
-    if (bytes[0] !== 0 && isUtf8(bytes)) return bytes.toString();
+    const text = textOfKey(bytes);
+    if (text !== undefined) return text;
     const id = idOf(bytes);
     // Other keys may begin with a zero byte, too: Java's numbers do.
-    const newest = id ? this.#newest.get(this.#keySubject(topic))?.found : undefined;
+    const newest = id ? this.#newest.get(subjectsOf(topic).streamKey)?.found : undefined;
     if (!newest?.writeKey) return Buffer.from(bytes);
     try {
       return this.#read(bytes, this.#known(id), this.#handle && newest);
@@ -197,18 +197,19 @@ export class Codec {
   /** A message of a topic; at once if the schemas that it needs are known, else from a copy of what it is now. */
   message(topic: string, value: unknown, key: unknown): Encoded | Promise<Encoded> {
     if (this.#handle?.definition.value === null) return plainMessage(topic, value, key);
-    const subjects = [`${topic}-value`, `${topic}-key`] as const;
-    const asked = subjects.map((subject) => this.newest(subject));
-    const known = subjects.map((subject) => this.#newest.get(subject)!);
-    const isKnown = known.every((newest) => "found" in newest);
-    if (!isKnown) [value, key] = [snapshot(value), snapshot(key)];
-    const encoded = ([ofValue, ofKey]: (Coder | undefined)[]): Encoded | Promise<Encoded> => {
-      const written = value === null ? null : this.#written(subjects[0], ofValue, value);
-      if (!(written instanceof Promise)) return this.#withKey(topic, value, written, key, ofKey);
-      [value, key] = [snapshot(value), snapshot(key)];
-      return written.then((late) => this.#withKey(topic, value, late, key, ofKey));
-    };
-    return isKnown ? encoded(known.map(({ found }) => found)) : Promise.all(asked).then(encoded, refuse);
+    const subjects = subjectsOf(topic);
+    const ofValue = this.#current(subjects.value);
+    const ofKey = this.#current(subjects.key);
+    if ("found" in ofValue && "found" in ofKey) return this.#encoded(topic, value, key, ofValue.found, ofKey.found);
+    [value, key] = [snapshot(value), snapshot(key)];
+    return Promise.all([ofValue.schema, ofKey.schema]).then((coders) => this.#encoded(topic, value, key, ...coders), refuse);
+  }
+
+  #encoded(topic: string, value: unknown, key: unknown, ofValue: Coder | undefined, ofKey: Coder | undefined): Encoded | Promise<Encoded> {
+    const written = value === null ? null : this.#written(subjectsOf(topic).value, ofValue, value);
+    if (!(written instanceof Promise)) return this.#withKey(topic, value, written, key, ofKey);
+    [value, key] = [snapshot(value), snapshot(key)];
+    return written.then((late) => this.#withKey(topic, value, late, key, ofKey));
   }
 
   #withKey(topic: string, value: unknown, written: Written | null, key: unknown, ofKey: Coder | undefined): Encoded | Promise<Encoded> {
@@ -274,7 +275,7 @@ export class Codec {
 
   async #fetchAll(topic: string, valueId: number, keyId: number): Promise<void> {
     this.#readers.set(topic, await this.newest(`${streamOf(topic)}-value`));
-    const hasKeySchema = keyId !== 0 && (await this.newest(this.#keySubject(topic)))?.writeKey;
+    const hasKeySchema = keyId !== 0 && (await this.newest(subjectsOf(topic).streamKey))?.writeKey;
     for (const id of [valueId, hasKeySchema ? keyId : 0].filter((id) => !this.#knows(id))) {
       await this.#fetch(id).catch((error: unknown) => {
         // Whoever reads it is told; what is the registry's fault is nobody's to read.

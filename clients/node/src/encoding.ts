@@ -5,6 +5,7 @@ import { types } from "node:util";
 import { InvalidMessage } from "./errors";
 import type { Coder } from "./language";
 import { notBytes } from "./mistakes";
+import { readUtf8, utf8Of } from "./utf8";
 import { text } from "./values";
 import type { Written } from "./versions";
 
@@ -28,14 +29,18 @@ export function plainMessage(topic: string, value: unknown, key: unknown): Encod
   return { value: value === null ? null : Buffer.from(value as Buffer), key: plainKey(key) };
 }
 
+/** The text of a key; undefined for one that may name a schema, or is not UTF-8. */
+export function textOfKey(bytes: Buffer): string | undefined {
+  return bytes[0] === 0 ? undefined : readUtf8(bytes);
+}
+
 /** A key of a stream that has no schema for keys. */
 function plainKey(key: unknown): Buffer | null {
   if (key === undefined || key === null) return null;
   if (types.isUint8Array(key)) return Buffer.from(key);
   const name = String(key); // eslint-disable-line @typescript-eslint/no-base-to-string -- an object without a text of its own is refused below
-  const bytes = Buffer.from(name);
   // All objects without a text of their own would be one key, and so would texts that differ in half a surrogate pair.
   const hasNoText = typeof key === "object" && name.startsWith("[object ");
-  if (!hasNoText && bytes.toString() === name) return bytes;
+  if (!hasNoText && name.isWellFormed()) return utf8Of(name);
   throw new InvalidMessage(`the key is ${text(key)}, and takes text or a Buffer: the stream has no schema for keys`);
 }

@@ -5,7 +5,7 @@ import { library } from "./library";
 import { accountOf } from "./login/oauthSettings";
 import { refusedConnection, refusedLogin } from "./refusals";
 import { TokenLogin } from "./login/tokenLogin";
-import type { KafkaError, Settings } from "./transport";
+import type { KafkaError, Outgoing, Settings } from "./transport";
 
 /** Severities are those of syslog: 3 is an error, 4 a warning, 7 for debugging. */
 export type Log = (severity: number, text: string) => void;
@@ -60,7 +60,7 @@ export interface Producer extends Client {
     key: Buffer | string | null,
     timestamp: number | null,
     opaque: unknown,
-    headers: RawHeaders,
+    headers: RawHeaders | undefined,
   ): void;
   setPollInBackground(on: boolean): void;
   disconnect(done: Done): void;
@@ -124,6 +124,9 @@ const admins = new WeakMap<Client, Admin>();
 /** The last request for the metadata of one topic. The binding must not disconnect while it has a handle of that topic. */
 const lookUps = new WeakMap<Client, Promise<unknown>>();
 const METADATA_MS = 2000;
+/** librdkafka takes a buffer without memory for null. */
+const NULL = Buffer.alloc(0);
+const EMPTY = Buffer.from(" ").subarray(0, 0);
 
 export const binding = (): Binding => library() as unknown as Binding;
 
@@ -209,6 +212,16 @@ export async function stop(client: Producer | KafkaConsumer): Promise<void> {
     if ("produce" in client) client.disconnect(0, () => resolve());
     else client.disconnect(() => resolve());
   });
+}
+
+/** Hands a record to librdkafka. Its report has `number` as `opaque`. */
+export function produce(producer: Producer, { topic, key, value, headers }: Outgoing, partition: number | null, timestamp: number, number: number): void {
+  const raw = headers.length ? headers.map(([name, content]) => ({ [name]: content === null ? NULL : solid(content) })) : undefined;
+  producer.produce(topic, partition, value && solid(value), key && solid(key), timestamp, number, raw);
+}
+
+function solid(content: Buffer | string): Buffer | string {
+  return content.length ? content : EMPTY;
 }
 
 /** Whether statistics say that a client has failed for good, and that none of its requests awaits an answer. */

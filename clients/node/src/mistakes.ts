@@ -1,5 +1,7 @@
 /** Arguments that are not understood. Each function says what is wrong, or returns nothing. */
 
+import { type Headers, listed } from "./transport";
+
 export function notText(name: string, given: unknown): string | undefined {
   return typeof given === "string" ? undefined : `the ${name} must be a string, but is ${kindOf(given)}`;
 }
@@ -11,15 +13,18 @@ export function notOptions(place: string, given: unknown, known: readonly string
 }
 
 export function notBytes(part: string, content: unknown): string | undefined {
-  const isBytes = content === null || content === undefined || content instanceof Uint8Array || typeof content === "string";
-  return isBytes ? undefined : `the ${part} must be a Buffer, a string or null, but is ${kindOf(content)}`;
+  return isBytes(content) ? undefined : `the ${part} must be a Buffer, a string or null, but is ${kindOf(content)}`;
+}
+
+function isBytes(content: unknown): boolean {
+  return content === null || content === undefined || content instanceof Uint8Array || typeof content === "string";
 }
 
 export function notHeaders(given: unknown): string | undefined {
   if (given === undefined || given === null) return undefined;
   if (kindOf(given) !== "an object") return `the headers must be an object, but are ${kindOf(given)}`;
-  const contents = Object.entries(given).flatMap(([name, value]) => [value].flat().map((one) => notBytes(`header ${name}`, one)));
-  return contents.find(Boolean);
+  const wrong = listed(given as Headers).find(([, content]) => !isBytes(content));
+  return wrong && notBytes(`header ${wrong[0]}`, wrong[1]);
 }
 
 export function notLike(given: object, examples: object): string | undefined {

@@ -1,6 +1,6 @@
 /** Continues OpenTelemetry's traces from a sender to the handler. Only `tracing.ts` loads it. */
 
-import { type Attributes, context, type Context, type Link, propagation, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, trace, type Tracer } from "@opentelemetry/api";
+import { type Attributes, context, type Context, type Link, propagation, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, type TextMapGetter, trace, type Tracer, type TracerProvider } from "@opentelemetry/api";
 
 import type { Message } from "./consuming/message";
 import { finished } from "./results";
@@ -10,19 +10,31 @@ const TRACER = "messaging.client";
 /** The version of the semantic conventions that the spans follow. Version 1.45 renames attributes. */
 const SCHEMA_URL = "https://opentelemetry.io/schemas/1.44.0";
 
+/** Of a header that repeats, the last one counts. */
+const HEADER_TEXTS: TextMapGetter<Headers> = {
+  keys: (headers) => Object.keys(headers),
+  get(headers, name) {
+    if (!Object.hasOwn(headers, name)) return undefined;
+    const content = headers[name];
+    return ((Array.isArray(content) ? content.at(-1) : content) ?? "").toString();
+  },
+};
+/** An application may register another provider at any time. */
+let last: { provider: TracerProvider; tracer: Tracer } | undefined;
+
 export type Handle = (given: Message | Message[]) => unknown;
 
 /**
  * Writes a message in a span that ends with Kafka's answer. `write` gets the headers that name the span. It gets none
  * if the caller's headers name a span already: this one then links to that.
  */
-export function send(topic: string, write: (headers: Record<string, string>) => Promise<string>, given: Headers = {}): Promise<string> {
-  const links = linksTo([given]);
+export function send(topic: string, write: (headers: Record<string, string>) => Promise<string>, given?: Headers): Promise<string> {
+  const links = given ? linksTo([given]) : [];
   const kind = links.length ? SpanKind.CLIENT : SpanKind.PRODUCER;
   const span = tracer().startSpan(`send ${topic}`, { kind, attributes: attributesOf("send", topic), links });
-  const sending = inside(span, context.active(), () => {
+  const sending = inside(span, context.active(), (active) => {
     const headers: Record<string, string> = {};
-    if (!links.length) propagation.inject(trace.setSpan(context.active(), span), headers);
+    if (!links.length) propagation.inject(active, headers);
     return write(headers);
   });
   // The caller gets a promise that rejects, too: a refusal that nobody awaits stays an unhandled rejection.
@@ -52,19 +64,20 @@ export function traced(handle: Handle, group: string): Handle {
 
 function startProcessing(given: Message | Message[], group: string, parent: Context): Span {
   const batch = Array.isArray(given) ? given : undefined;
-  const { topic, partition, offset } = [given].flat()[0]!;
-  const attributes = {
-    ...attributesOf("process", topic),
-    "messaging.destination.partition.id": String(partition),
-    "messaging.consumer.group.name": group,
-    ...(batch ? { "messaging.batch.message_count": batch.length } : { "messaging.kafka.offset": Number(offset) }),
-  };
-  const links = linksTo(batch?.map(({ headers }) => headers) ?? []);
+  const { topic, partition, offset } = batch ? batch[0]! : (given as Message);
+  const attributes = attributesOf("process", topic);
+  attributes["messaging.destination.partition.id"] = String(partition);
+  attributes["messaging.consumer.group.name"] = group;
+  if (batch) attributes["messaging.batch.message_count"] = batch.length;
+  else attributes["messaging.kafka.offset"] = Number(offset);
+  const links = batch ? linksTo(batch.map(({ headers }) => headers)) : [];
   return tracer().startSpan(`process ${topic}`, { kind: SpanKind.CONSUMER, attributes, links }, parent);
 }
 
 function tracer(): Tracer {
-  return trace.getTracerProvider().getTracer(TRACER, undefined, { schemaUrl: SCHEMA_URL });
+  const provider = trace.getTracerProvider();
+  if (last?.provider !== provider) last = { provider, tracer: provider.getTracer(TRACER, undefined, { schemaUrl: SCHEMA_URL }) };
+  return last.tracer;
 }
 
 function linksTo(messages: Headers[]): Link[] {
@@ -81,16 +94,15 @@ function attributesOf(operation: string, topic: string): Attributes {
   };
 }
 
-/** Of a header that repeats, the last one counts. */
 function senderOf(headers: Headers): Context {
-  const texts = Object.entries(headers).map(([name, content]) => [name, String([content].flat().at(-1) ?? "")]);
-  return propagation.extract(ROOT_CONTEXT, Object.fromEntries(texts));
+  return propagation.extract(ROOT_CONTEXT, headers, HEADER_TEXTS);
 }
 
 /** Runs a function with an active span. An error marks the span, and ends it. */
-function inside<Result>(span: Span, parent: Context, run: () => Result): Result {
+function inside<Result>(span: Span, parent: Context, run: (active: Context) => Result): Result {
+  const active = trace.setSpan(parent, span);
   try {
-    return context.with(trace.setSpan(parent, span), run);
+    return context.with(active, run, undefined, active);
   } catch (error) {
     return endFailed(span, error);
   }

@@ -9,6 +9,8 @@ export interface KafkaError extends Error {
 export type Headers = Record<string, Buffer | string | (Buffer | string)[] | undefined>;
 /** As they lie in a topic, in their order. */
 export type Header = [name: string, value: Buffer | string | null];
+/** Shared by all records without headers. */
+export const NO_HEADERS: Header[] = [];
 
 /** A message's partition and timestamp; undefined where the application leaves it to the producer. */
 export interface Placement {
@@ -57,9 +59,12 @@ export interface Writer {
 }
 
 export function listed(headers: Headers): Header[] {
-  return Object.entries(headers).flatMap(([name, value]) =>
-    [value].flat().map((one): Header => [name, one ?? null]),
-  );
+  const pairs: Header[] = [];
+  for (const name of Object.keys(headers)) {
+    const value = headers[name];
+    for (const content of Array.isArray(value) ? value : [value]) pairs.push([name, content ?? null]);
+  }
+  return pairs;
 }
 
 export function grouped(headers: Header[]): Headers {

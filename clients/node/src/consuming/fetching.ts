@@ -4,11 +4,10 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import type { Consumed, KafkaConsumer, RawHeaders, TopicPartition } from "../librdkafka";
 import type { AssignedPartition } from "./partition";
-import type { Header, KafkaError, Rec } from "../transport";
+import { type Header, type KafkaError, NO_HEADERS, type Rec } from "../transport";
 
 /** Records that are asked for at once. */
 const BATCH = 500;
-const NONE: Header[] = [];
 
 /** A partition of a consumer or of a table. */
 export type Receiver = Pick<AssignedPartition, "place" | "gate" | "isPaused" | "isFull" | "hasRoom" | "add"> & Partial<Pick<AssignedPartition, "checkEnd" | "reachEnd">>;
@@ -56,7 +55,7 @@ export async function handOut(
     if (record.partition !== last?.partition || record.topic !== last.topic) rows.push([]);
     last = record;
     const { topic, partition, offset, timestamp, key, value, headers } = record;
-    rows.at(-1)!.push({ topic, partition, offset, timestamp, key, value, headers: headers ? pairs(headers) : NONE });
+    rows.at(-1)!.push({ topic, partition, offset, timestamp, key, value, headers: headers ? pairs(headers) : NO_HEADERS });
   }
   const admit = async (partition: Receiver | undefined, row: Rec[], isCut: boolean): Promise<void> => {
     const passed = await partition?.gate.admit(row, consumer, isCut);
@@ -99,7 +98,9 @@ function setPaused(consumer: KafkaConsumer, partition: Receiver, isPaused: boole
 }
 
 function pairs(headers: RawHeaders): Header[] {
-  return headers.flatMap((header) => Object.entries(header));
+  const all: Header[] = [];
+  for (const header of headers) for (const name of Object.keys(header)) all.push([name, header[name]!]);
+  return all;
 }
 
 /** Returns the key of a partition in maps. */

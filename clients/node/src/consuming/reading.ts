@@ -1,8 +1,7 @@
 /** Chooses how records are read: decoded in a stream, as bytes in a plain topic. */
 
-import { isUtf8 } from "node:buffer";
-
 import { Codec, idOf } from "../codec";
+import { textOfKey } from "../encoding";
 import { Fatal, SettingsError, Unreadable } from "../errors";
 import { streamOf } from "../letters";
 import { isForbidden } from "../registry";
@@ -16,7 +15,7 @@ export interface Decoder extends Pick<Codec, "fetch" | "value" | "key"> {
 export const BYTES: Decoder = {
   fetch: () => undefined,
   value: (_, bytes) => Buffer.from(bytes), // a dead letter needs the original, whatever the handler does
-  key: (_, bytes) => bytes && (bytes[0] !== 0 && isUtf8(bytes) ? bytes.toString() : Buffer.from(bytes)),
+  key: (_, bytes) => bytes && (textOfKey(bytes) ?? Buffer.from(bytes)),
   valueAs: (_, __, topic) => {
     throw new TypeError(`${topic} is read as bytes: use fromBinary(schema, message.value) instead of valueAs`);
   },

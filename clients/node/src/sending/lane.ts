@@ -29,6 +29,8 @@ const ONE_BY_ONE = { "batch.num.messages": 1, [GAPLESS]: false };
 const MOST_HANDED_BYTES = 16 * 1024 * 1024;
 /** How often a lane without work looks whether the process has any other. */
 const LOOK_MS = 100;
+/** The queue keeps so many free places before it is compacted. */
+const FEW_MESSAGES = 1000;
 /** How often librdkafka says which requests are under way. */
 const STATISTICS_MS = 500;
 /** How long Kafka may take to read a request once a throttle has ended. */
@@ -37,9 +39,6 @@ const READING_MS = 1000;
 const BATCH_SIZE = 1_000_000;
 /** What Node.js lists although it keeps no process alive. */
 const STANDARD_STREAMS = new Set(["TTYWrap", "PipeWrap"]);
-/** librdkafka takes a buffer without memory for null. */
-const NULL = Buffer.alloc(0);
-const EMPTY = Buffer.from(" ").subarray(0, 0);
 
 /** One of librdkafka's producers, from its start until it is replaced. */
 class Run {
@@ -162,7 +161,7 @@ export class Lane implements Carrier {
   #fill(): void {
     const run = this.#run;
     while (this.#waiting[this.#first]?.isExpired) this.#shift().drop();
-    if (run.state === "new" && this.#waiting.length) void this.#start(run);
+    if (run.state === "new" && this.#waiting[this.#first]) void this.#start(run);
     if (run.state !== "ready" || run.underWay.size > run.most) return;
     run.most = Infinity;
     for (const screen of this.#screens.values()) {
@@ -205,7 +204,7 @@ export class Lane implements Carrier {
   #shift(): Pending {
     const message = this.#waiting[this.#first]!;
     this.#waiting[this.#first++] = undefined;
-    if (this.#first * 2 >= this.#waiting.length) this.#first -= this.#waiting.splice(0, this.#first).length;
+    if (this.#first > FEW_MESSAGES && this.#first * 2 >= this.#waiting.length) this.#first -= this.#waiting.splice(0, this.#first).length;
     return message;
   }
 
@@ -219,10 +218,9 @@ export class Lane implements Carrier {
   #hand(run: Run, message: Pending): boolean {
     if (message.isExpired) message.drop();
     if (message.isExpired || run.state !== "ready") return message.isExpired;
-    const { topic, key, value, headers, partition = message.chosenPartition, timestamp = message.createdAt } = message.record;
+    const { partition = message.chosenPartition, timestamp = message.createdAt } = message.record;
     try {
-      const sent = headers.map(([name, content]) => ({ [name]: content === null ? NULL : solid(content) }));
-      run.producer.produce(topic, partition, value && solid(value), key && solid(key), timestamp, message.number, sent);
+      librdkafka.produce(run.producer, message.record, partition, timestamp, message.number);
       run.underWay.set(message.number, message);
       run.bytes += message.size;
       this.#credit.bytes -= message.size;
@@ -394,8 +392,4 @@ export class Lane implements Carrier {
 function entry<Value>(map: Map<string, Value>, name: string, make: () => NoInfer<Value>): Value {
   if (!map.has(name)) map.set(name, make());
   return map.get(name)!;
-}
-
-function solid(content: Buffer | string): Buffer | string {
-  return content.length ? content : EMPTY;
 }

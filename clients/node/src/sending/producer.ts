@@ -11,7 +11,7 @@ import { notInject, notInjected } from "../results";
 import { type Connection, connection, mayPace, ofProducer, type RegistryAddress } from "../settings";
 import { type InputOf, type KeyOf, nameOf, notStream, type Stream } from "../streamHandle";
 import { loadTracing, type Tracing } from "../tracing";
-import { type Header, type Headers, listed, type Outgoing, type Settings, type Writer } from "../transport";
+import { type Header, type Headers, listed, NO_HEADERS, type Outgoing, type Settings, type Writer } from "../transport";
 import { snapshot } from "../values";
 import { LibrdkafkaWriter } from "./writer";
 
@@ -80,23 +80,26 @@ export class Producer {
   send(stream: Stream, value: unknown, more: SendOptions = {}, ...rest: never[]): Promise<string> {
     const mistake = notStream(stream) ?? notOptions("the third argument", more, SEND_OPTIONS) ?? notHeaders(more.headers) ?? tooMany(rest);
     if (mistake) return Promise.reject(new TypeError(`${mistake}. Call send(topic, value, { key, headers, partition, timestamp })`));
-    if (!this.#tracing) return this.#send(stream, value, more);
-    return this.#tracing.send(nameOf(stream), (ofSpan) => this.#send(stream, value, { ...more, headers: { ...more.headers, ...ofSpan } }), more.headers);
+    if (!this.#tracing) return this.#send(stream, value, more.headers, more);
+    return this.#tracing.send(nameOf(stream), (ofSpan) => this.#send(stream, value, more.headers ? { ...more.headers, ...ofSpan } : ofSpan, more), more.headers);
   }
 
-  #send(stream: Stream, value: unknown, more: SendOptions): Promise<string> {
+  #send(stream: Stream, value: unknown, headers: Headers | undefined, more: SendOptions): Promise<string> {
     const topic = nameOf(stream);
-    const carrier: Record<string, string> = {};
-    const unfinished = notInjected(this.#inject?.(carrier));
-    if (unfinished) return Promise.reject(new TypeError(unfinished));
     let { key } = more;
+    if (this.#inject) {
+      const carrier: Record<string, string> = {};
+      const unfinished = notInjected(this.#inject(carrier));
+      if (unfinished) return Promise.reject(new TypeError(unfinished));
+      headers = { ...headers, ...carrier };
+    }
     try {
       // The caller may change its objects before the message is encoded.
       if (this.#parts instanceof Promise) [value, key] = [snapshot(value), snapshot(key)];
     } catch (error) {
       return Promise.reject(error as Error);
     }
-    return this.#write(topic, { ...more.headers, ...carrier }, more, (codec) => (typeof stream === "string" ? codec : codec.writerOf(stream)).message(topic, value, key));
+    return this.#write(topic, headers, more, (codec) => (typeof stream === "string" ? codec : codec.writerOf(stream)).message(topic, value, key));
   }
 
   /** Writes a message as it is. */
@@ -129,11 +132,11 @@ export class Producer {
     await writer.close();
   }
 
-  #write(topic: string, headers: Headers, more: PlacementOptions, encode: (codec: Codec) => Encoded | Promise<Encoded>): Promise<string> {
+  #write(topic: string, headers: Headers | undefined, more: PlacementOptions, encode: (codec: Codec) => Encoded | Promise<Encoded>): Promise<string> {
     try {
       const { partition, timestamp } = placementOf(topic, more);
-      const pairs = listed(headers).map(([name, content]): Header => [name, copied(content)]);
-      const record = (encoded: Encoded): Outgoing => ({ topic, partition, timestamp, headers: pairs, ...encoded });
+      const pairs = headers ? listed(headers).map(([name, content]): Header => [name, copied(content)]) : NO_HEADERS;
+      const record = ({ key, value }: Encoded): Outgoing => ({ topic, partition, timestamp, headers: pairs, key, value });
       if (this.#parts instanceof Promise) return this.#follow(topic, this.#parts.then(({ codec }) => encode(codec)).then(record));
       const encoded = encode(this.#parts.codec);
       const mustWait = encoded instanceof Promise || this.#last.has(topic);
