@@ -5,6 +5,7 @@ import math
 import os
 import signal
 import threading
+from contextlib import contextmanager
 from dataclasses import replace
 
 import confluent_kafka
@@ -75,9 +76,21 @@ def test_run_names_group_and_user_if_group_authorization_fails(make_consumer, br
         assert part in str(refused.value)
 
 
-def test_stopping_takes_a_waiting_assignment_before_it_closes(make_consumer, send, monkeypatch, capfd):
+@contextmanager
+def errors_in(path):
+    """pytest's `capfd` empties its file after each look, and loses what is written just then."""
+    with path.open("wb") as file, os.fdopen(os.dup(2), "wb") as before:
+        os.dup2(file.fileno(), 2)
+        try:
+            yield
+        finally:
+            os.dup2(before.fileno(), 2)
+
+
+def test_stopping_takes_a_waiting_assignment_before_it_closes(make_consumer, send, monkeypatch, tmp_path):
     """Otherwise librdkafka's `close` hangs for good, about once in a hundred times."""
     assigned_at_close = []
+    log = tmp_path / "stderr"
 
     class Watched(confluent_kafka.Consumer):
         def __init__(self, settings, **_):
@@ -86,7 +99,7 @@ def test_stopping_takes_a_waiting_assignment_before_it_closes(make_consumer, sen
 
         def subscribe(self, *arguments, **callbacks):
             super().subscribe(*arguments, **callbacks)
-            wait_for(lambda: "-> wait-assign-call" in capfd.readouterr().err, "a waiting assignment")
+            wait_for(lambda: b"-> wait-assign-call" in log.read_bytes(), "a waiting assignment")
             consumer.stop()
 
         def close(self):
@@ -97,7 +110,8 @@ def test_stopping_takes_a_waiting_assignment_before_it_closes(make_consumer, sen
     monkeypatch.setattr(confluent_kafka, "Consumer", Watched)
     consumer = make_consumer(print, debug="cgrp")
 
-    consumer.run()
+    with errors_in(log):
+        consumer.run()
 
     assert assigned_at_close
 
