@@ -30,7 +30,7 @@ from messaging.client.commit_pace import CommitPace
 from messaging.client.damage import DamageGate
 from messaging.client.errors import SettingsError
 from messaging.client.fetching import BATCH
-from messaging.client.handlers import handler_of
+from messaging.client.handlers import begin_of
 from messaging.client.handles import Readable, Streams, listed, name_of
 from messaging.client.health import STALLED_SECONDS, Health, Vitals
 from messaging.client.hooks import Hook, Hooks, check_hooks
@@ -40,14 +40,14 @@ from messaging.client.login import LoginWatcher, create_admin
 from messaging.client.message import Message
 from messaging.client.options import ConsumerOptions
 from messaging.client.partition import AssignedPartition, Partition
-from messaging.client.processor import Work, reason_of
 from messaging.client.producer import Producer
 from messaging.client.queues import Queues
 from messaging.client.reading import Reading
 from messaging.client.recreated_topics import TopicWatcher
-from messaging.client.results import Caller
+from messaging.client.results import Caller, is_async
 from messaging.client.rules import Event, Rules
 from messaging.client.start import StartCheck
+from messaging.client.steps import Work, reason_of
 from messaging.client.stopping import STOP_SECONDS, Stop
 from messaging.client.threads import in_thread, started
 from messaging.kafka.cut_off_broker import CutOffWatcher
@@ -385,7 +385,8 @@ class Consumer:
         rules = self._rules
         self._vitals.note_start()
         cleanup.callback(self._vitals.note_end, "the consumer was stopped")
-        handle = handler_of(rules, self._loop, lambda: self._should_stop, "run_async()")
+        handler = Caller("handle", rules.handle, self._loop, lambda: self._should_stop, "run_async()")
+        begin = begin_of(rules, handler)
         watch = Caller("watch", rules.watch, self._loop, lambda: self._should_stop, "run_async()")
         self._hooks.start(self._loop, lambda: self._should_stop)
         producer = cleanup.enter_context(Producer(self._dead_letter_settings, self._registry))
@@ -400,12 +401,13 @@ class Consumer:
             rules=rules,
             breaker=Breaker(rules.breaker),
             read=self._reading.message,
-            handle=handle.call,
+            begin=begin,
+            follow_in_loop=handler.follow_in_loop if self._loop and is_async(rules.handle) else None,
             watch=watch.call,
             write_dead_letter=Queues(producer, rules, absent).write,
         )
         if rules.concurrency:
-            self._scheduler = Scheduler(work, handle.begin, self._freed, self._is_loop_closed)
+            self._scheduler = Scheduler(work, self._freed, self._is_loop_closed)
             after_close.callback(self._scheduler.close)
         return Assignment(
             kafka=self._kafka,

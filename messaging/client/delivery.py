@@ -8,11 +8,20 @@ import time
 from collections import Counter
 from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent import futures
+from dataclasses import dataclass
 from typing import Any
 
-from messaging.client.errors import SettingsError, Undelivered
+from messaging.client.errors import InvalidMessage, SettingsError, Undelivered
 from messaging.client.light_future import LightFuture
 from messaging.client.placement import DEFAULT, Placement
+
+
+@dataclass(slots=True)
+class Line:
+    """Deliveries that a consumer has not waited for. None may be written behind one that it will repeat."""
+
+    broken_at: int | None = None
+    """The first place in the line whose message was refused, and not for its content."""
 
 
 class Delivery(LightFuture[int]):
@@ -20,6 +29,9 @@ class Delivery(LightFuture[int]):
 
     The message is still sent if the application stops waiting.
     """
+
+    line: Line | None = None
+    place_in_line = 0
 
     def __init__(self, topic: str, unseen: Unseen, placement: Placement = DEFAULT) -> None:
         LightFuture.__init__(self)
@@ -105,10 +117,29 @@ class Delivery(LightFuture[int]):
         """Whether the caller is a signal handler that has interrupted this message's `send`."""
         return self.sending_thread == threading.get_ident()
 
+    @property
+    def sender(self) -> object:
+        """The same for all deliveries of a producer."""
+        return self._unseen
+
+    @property
+    def is_gap(self) -> bool:
+        """Whether it is the first of its line that was refused."""
+        return self.line is not None and self.line.broken_at == self.place_in_line
+
+    @property
+    def is_behind_gap(self) -> bool:
+        """Whether an earlier message of its line was refused, which it must not overtake."""
+        broken_at = self.line.broken_at if self.line else None
+        return broken_at is not None and broken_at < self.place_in_line
+
     def _fail(self, error: Exception) -> None:
         if not self._is_watched:
             self._unseen.add(self, error)
         self.set_exception(error)
+        # Only now: a consumer that joins it to a line meanwhile looks at the error afterwards.
+        if self.line and not self.is_behind_gap and not isinstance(error, InvalidMessage):
+            self.line.broken_at = self.place_in_line
 
     def _note_answer(self) -> None:
         self.is_answered = True

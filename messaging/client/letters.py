@@ -49,7 +49,9 @@ def is_for_another(record: Any, group: str) -> bool:
 
     Dead letters and messages in other topics may have the same headers, but are for everybody who reads them.
     """
-    headers = dict(record.headers() or ())
+    if not (pairs := record.headers()):
+        return False
+    headers = dict(pairs)
     target = headers.get("dlq.group")
     if not target or target == group.encode() or "dlq.error.class" in headers:
         return False

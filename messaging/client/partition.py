@@ -12,7 +12,8 @@ from confluent_kafka import KafkaError
 from messaging.client.batches import Collector
 from messaging.client.damage import DamageGate
 from messaging.client.errors import Abandoned
-from messaging.client.processor import Processor, Work
+from messaging.client.processor import Processor
+from messaging.client.steps import Work
 
 PARTITION_END = KafkaError._PARTITION_EOF  # noqa: SLF001 - librdkafka's own codes begin like this
 MOST_HELD = 32_000_000
@@ -67,7 +68,7 @@ class Partition(ABC):
 
     @abstractmethod
     def put(self, records: list[Any]) -> None:
-        """Takes fetched records and end-of-partition events."""
+        """Takes fetched records; the last may be an end-of-partition event."""
 
     @abstractmethod
     def holds(self, share: float = 1.0) -> bool:
@@ -164,15 +165,18 @@ class AssignedPartition(Partition):
             if arrived := self._receive(collector.deadline):
                 records, arrival = arrived
                 end = records[-1].offset() if records and records[-1].error() else None
-                collector.add([record for record in records if record.error() is None], arrival)
+                collector.add(records if end is None else records[:-1], arrival)
                 while collector.is_full:
-                    processor.process(collector.take())
+                    processor.process(collector.take(), has_more=True)
+                if end is not None or self._arrived.empty():
+                    processor.process([])  # the deliveries that are still under way
                 self._finished += self._memory_bytes(records)
                 self._freed.set()
             else:
                 processor.process(collector.take())
             if end is not None and collector.deadline is None:
                 self.next = end  # the end of a transaction has an offset, too
+        processor.process([])
 
     def _receive(self, deadline: float | None) -> tuple[list[Any], float] | None:
         self._is_working = False

@@ -1,50 +1,30 @@
-"""Decides what becomes of records: processed, tried again, waiting, or a dead letter.
+"""Calls the handler with the records of one partition, in order, until each is finished.
 
+The calls are made by generators, which yield each future that they wait for. So the partition's thread can
+run them, and for an `async` handler the event loop, without a change of threads for each message.
 The consumer and `messaging.client.testing` both run this code, each in its own `Surroundings`.
 """
 
-import logging
-from collections.abc import Callable
-from dataclasses import dataclass
+import sys
+import time
+from collections import deque
+from collections.abc import Iterable, Iterator
+from itertools import repeat
 from typing import Any, Protocol
 
-from messaging.client import letters, outages, tracebacks
-from messaging.client.breaker import Breaker
-from messaging.client.codec import UncompilableError
-from messaging.client.errors import Abandoned, BrokenTable, InvalidMessage, SettingsError
+from messaging.client import letters, outages
+from messaging.client.errors import Abandoned
+from messaging.client.forwarding import Call, Lead
 from messaging.client.message import Message
-from messaging.client.rules import Event, Rules, backoff
-from messaging.registry.client import RegistryError
-
-log = logging.getLogger("messaging.client")
+from messaging.client.results import Deliveries
+from messaging.client.steps import Failure, Records, Revocable, Steps, Tries, Work
 
 BREAKER_POLL_SECONDS = 0.1
 """How often a partition asks whether the circuit breaker lets it continue."""
-_BATCH_REPEATS = 2
-"""How often a batch that times out is repeated before it is halved."""
-Records = list[Any]
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Work:
-    """The settings and services that all partitions of a consumer share."""
-
-    rules: Rules
-    breaker: Breaker
-    read: Callable[[Any, int], Message]
-    """Decodes a record for an attempt."""
-    handle: Callable[[Any], None]
-    watch: Callable[[Event], None]
-    write_dead_letter: Callable[[Any, BaseException, int], str]
-    """Takes record, error and attempts; returns why the queue refused the dead letter, or an empty string."""
-
-
-class Revocable(Protocol):
-    """What the steps need of their partition."""
-
-    @property
-    def is_revoked(self) -> bool:
-        """Whether no further message may be begun."""
+_DECODING_SECONDS = 0.002
+"""How long the thread decodes messages for the event loop, in which nobody may wait for the registry."""
+_NO_FUTURES: Iterator[Any] = iter(())
+type _Decoded = list[Message] | Failure
 
 
 class Surroundings(Revocable, Protocol):
@@ -57,28 +37,6 @@ class Surroundings(Revocable, Protocol):
         """Notes that these records, and all before them, need no more work."""
 
 
-@dataclass(frozen=True, slots=True)
-class Failure:
-    """How an attempt has failed."""
-
-    error: BaseException
-    is_outage: bool = False
-    unread: int | None = None
-    """The index of the record that could not be decoded; None if the handler failed."""
-
-
-@dataclass(slots=True)
-class Tries:
-    """What has happened to a message or a batch so far."""
-
-    attempt: int = 1
-    failures: int = 0
-    worked: int | None = None
-    """The breaker's count of successes at the last outage."""
-    final: Failure | None = None
-    """The failure that makes it a dead letter, while no queue has accepted that."""
-
-
 class Processor:
     """Processes the records of one partition in order. Raises Abandoned when the partition is revoked."""
 
@@ -87,173 +45,151 @@ class Processor:
         self._rules = work.rules
         self._partition = partition
         self._steps = Steps(work, partition)
+        self._lead = Lead()
 
-    def process(self, records: Records) -> None:
-        """Finishes a batch; without `batch_size`, one record after another."""
+    def process(self, records: Records, *, has_more: bool = False) -> None:
+        """Finishes a batch; without `batch_size`, one record after another.
+
+        With `has_more`, deliveries that the handler has returned may be left to the next call.
+        """
         group = self._rules.group
         own = [
             record for record in records if not (record.headers() and letters.is_for_another(record, group))
         ]
-        if self._rules.batch_size is None:
-            for record in own:
-                self._settle([record])
-        else:
-            parts = [own]
-            while parts:
-                if part := parts.pop():
-                    parts += reversed(self._settle(part))
-        self._partition.finish(records)
-
-    def _settle(self, records: Records) -> tuple[Records, ...]:
-        """Finishes the records, or splits a failed batch and returns its parts, to isolate bad records."""
-        parts = () if (failure := self._attempt(records, 1)) is None else self._repeat(records, failure)
-        if not parts:
+        parts = deque([own] if own and self._rules.batch_size else [[record] for record in own])
+        try:
+            while failed := self._try(parts, 1, has_more=has_more):
+                self._repeat(*failed, parts)
+        except BaseException:
+            self._take_back_calls()  # or they could land behind those of the partition's next consumer
+            raise
+        if records and not self._lead.calls:
             self._partition.finish(records)
-        return parts
 
-    def _repeat(self, records: Records, first: Failure) -> tuple[Records, ...]:
+    def _repeat(self, records: Records, first: Failure, parts: deque[Records]) -> None:
+        """Finishes the records, or puts the parts of a failed batch before `parts`, to isolate bad ones."""
         tries = Tries()
-        failure: Failure | None = first
-        while failure:
-            outcome = self._steps.after_failure(records, failure, tries)
-            if isinstance(outcome, tuple):
-                return outcome
+        failure = first
+        while not isinstance(outcome := self._steps.after_failure(records, failure, tries), tuple):
             self._partition.pause(outcome)
-            failure = tries.final or self._attempt(records, tries.attempt)
-        return ()
-
-    def _wait_for_breaker(self) -> int:
-        while not self._partition.is_revoked:
-            if (ticket := self._work.breaker.enter()) is not None:
-                return ticket
-            self._partition.pause(BREAKER_POLL_SECONDS)
-        raise Abandoned
-
-    def _attempt(self, records: Records, attempt: int) -> Failure | None:
-        """Calls the handler once."""
-        ticket = self._wait_for_breaker()
-        worked = None
-        try:
-            messages = self._steps.decode(records, attempt)
-            if not isinstance(messages, list):
-                return messages
-            self._work.handle(messages if self._rules.batch_size else messages[0])
-            worked = True
-        except (Exception, SystemExit) as raised:  # noqa: BLE001 - whatever a handler raises is about its message
-            failure = self._steps.failure_of(raised)
-            worked = False if failure.is_outage else None
-            return failure
-        finally:
-            self._work.breaker.leave(ticket, worked)
-        return None
-
-
-class Steps:
-    """What comes before and after a call of the handler, with or without `concurrency`."""
-
-    def __init__(self, work: Work, partition: Revocable) -> None:
-        self._work = work
-        self._rules = work.rules
-        self._partition = partition
-
-    def decode(self, records: Records, attempt: int) -> list[Message] | Failure:
-        """Decodes for each attempt anew, as a failed handler may have changed the values."""
-        messages: list[Message] = []
-        try:
-            for record in records:
-                message = self._work.read(record, attempt)
-                if message.value is None and record.value() is None and not self._rules.tombstones:
-                    raise InvalidMessage("it has no value, and this consumer takes no tombstones")  # noqa: TRY301
-                messages.append(message)
-        except (Exception, SystemExit) as raised:  # noqa: BLE001 - it is about this record
-            return Failure(raised, unread=len(messages))
-        return messages
-
-    def failure_of(self, raised: BaseException) -> Failure:
-        """Judges an error of the handler."""
-        classes = tuple(self._rules.outages)
-        error = outages.decisive(raised, classes)
-        return Failure(error, outages.is_outage(error, classes))
-
-    def after_failure(self, records: Records, failure: Failure, tries: Tries) -> float | tuple[Records, ...]:
-        """Returns the seconds until the next try, or the parts that are left: none after a dead letter."""
-        error = failure.error
-        if tries.final:
-            return self._give_up(records[0], error, tries)
-        if isinstance(broken := outages.of_table(error), BrokenTable):
-            raise Abandoned from broken
-        if isinstance(error, UncompilableError):
-            if failure.unread:  # the messages before it are finished first
-                return self._split(records, failure)
-            position = f"{records[0].topic()} {records[0].partition()}:{records[0].offset()}"
-            raise Abandoned from SettingsError(f"stopped at {position}: {error}")
-        may_be_too_large = len(records) > 1 and tries.failures >= _BATCH_REPEATS and outages.is_timeout(error)
-        if self._must_wait(failure, tries.worked) and not may_be_too_large:
-            kind = "waiting"
-            delay = backoff(tries.failures)
-        elif len(records) > 1:
-            return self._split(records, failure)
-        elif tries.attempt >= self._rules.attempts or isinstance(error, outages.PERMANENT):
-            tries.final, tries.failures = failure, 0
-            return self._give_up(records[0], error, tries)
+            if tries.final is None:
+                # Calls that have run ahead are made again, so that each key ends with its newest message.
+                parts.extendleft(reversed(self._take_back_calls()))
+                if not (failed := self._try(deque([records]), tries.attempt)):
+                    return
+                _, failure = failed
+        if outcome:
+            parts.extendleft(part for part in reversed(outcome) if part)
         else:
-            kind = "retry"
-            delay = self._rules.delay_after(tries.attempt, tries.failures)
-            tries.attempt += 1
-        # successes of other messages count only between two outages in quick succession
-        is_quick = kind == "waiting" or self._rules.retry_delay is None
-        tries.worked = self._work.breaker.worked if failure.is_outage and is_quick else None
-        tries.failures += 1
-        self._report(kind, records[0], error, self._reason_to_repeat(failure))
-        return delay
+            self._partition.finish(records)
 
-    def _reason_to_repeat(self, failure: Failure) -> str:
-        """Names the error, and the outage if that is hidden inside it."""
-        outage = outages.outage_in(failure.error, tuple(self._rules.outages)) if failure.is_outage else None
-        if outage is None or outage is failure.error:
-            return reason_of(failure.error)
-        return f"{reason_of(failure.error)} (the outage: {reason_of(outage)})"
+    def _take_back_calls(self) -> list[Records]:
+        """Waits for the deliveries of the unfinished calls, and returns the calls' records."""
+        taken = []
+        while self._lead.calls:
+            for _ in self._advance(self._lead.calls[0]):
+                pass
+            call = self._lead.take_oldest()
+            self._work.breaker.leave(call.ticket, None)
+            taken.append(call.records)
+        return taken
 
-    def _must_wait(self, failure: Failure, worked_before: int | None) -> bool:
-        if isinstance(failure.error, RegistryError) or outages.of_table(failure.error):
-            return True
-        # if the service works for other messages, the fault is in these
-        works_for_others = worked_before not in (None, self._work.breaker.worked)
-        is_at_fault = works_for_others and not self._rules.waits_for_any_outage
-        return failure.is_outage and (not is_at_fault or outages.is_rate_limit(failure.error))
+    def _try(
+        self, parts: deque[Records], attempt: int, *, has_more: bool = False
+    ) -> tuple[Records, Failure] | None:
+        """Takes one part after another and finishes it, up to the first that fails. Returns that one."""
+        calls = self._lead.calls
+        while not (calls and calls[0].failure):
+            left = len(parts)
+            if parts and not (self._partition.is_revoked or self._lead.is_broken):
+                self._follow(self._call_each(parts, self._decode(parts, attempt)))
+            if len(parts) < left:
+                continue
+            if calls and (parts or not has_more or self._partition.is_revoked):
+                self._follow(self._finish_calls(all_of_them=True))
+            elif not parts:
+                return None
+            elif self._partition.is_revoked:
+                raise Abandoned
+            else:
+                self._partition.pause(BREAKER_POLL_SECONDS)
+        call = self._lead.take_oldest()
+        failure = call.failure
+        assert failure  # noqa: S101 - the loop has ended for it
+        self._work.breaker.leave(call.ticket, False if failure.is_outage else None)
+        return call.records, failure
 
-    def _split(self, records: Records, failure: Failure) -> tuple[Records, ...]:
-        if (index := failure.unread) is not None:
-            return records[:index], [records[index]], records[index + 1 :]
-        reason = f"a batch of {len(records)} is halved: {reason_of(failure.error)}"
-        self._report("retry", records[0], failure.error, reason)
-        half = len(records) // 2
-        return records[:half], records[half:]
+    def _decode(self, parts: deque[Records], attempt: int) -> Iterable[_Decoded]:
+        """The messages of the first parts. Each is decoded when it is needed, unless a loop needs it."""
+        decoded = map(self._steps.decode, [*parts], repeat(attempt))
+        if not self._work.follow_in_loop:
+            return decoded
+        deadline = time.monotonic() + _DECODING_SECONDS
+        ready = []
+        for messages in decoded:
+            ready.append(messages)
+            if type(messages) is Failure or time.monotonic() > deadline:
+                break
+        return ready
 
-    def _give_up(self, record: Any, error: BaseException, tries: Tries) -> float | tuple[()]:
-        """Writes a dead letter, which is tried until a queue accepts it: the message would be lost."""
-        if not self._rules.dead_letters:
-            raise error
-        if self._partition.is_revoked:
-            raise Abandoned
-        if refusal := self._work.write_dead_letter(record, error, tries.attempt):
-            self._report("stuck", record, error, refusal)
-            tries.failures += 1
-            return backoff(tries.failures - 1)
-        self._report("dead letter", record, error, reason_of(error))
-        return ()
+    def _follow(self, futures: Iterator[Any]) -> None:
+        if self._work.follow_in_loop:
+            self._work.follow_in_loop(futures)
+        for _ in futures:
+            pass
 
-    def _report(self, kind: str, record: Any, error: BaseException, reason: str) -> None:
-        position = (record.topic(), record.partition(), record.offset())
-        level = {"retry": logging.INFO, "stuck": logging.ERROR}.get(kind, logging.WARNING)
-        has_traceback = kind == "dead letter" and tracebacks.is_useful(error)
-        log.log(level, "%s: %s %d:%d: %s", kind, *position, reason, exc_info=error if has_traceback else None)
+    def _call_each(self, parts: deque[Records], decoded: Iterable[_Decoded]) -> Iterator[Any]:
+        """Ends early at a failure, a revocation or an open circuit breaker."""
+        partition, breaker, begin, lead = self._partition, self._work.breaker, self._work.begin, self._lead
+        is_batch = self._rules.batch_size is not None
+        older = sys.exception()
+        for messages in decoded:
+            if partition.is_revoked or (ticket := breaker.enter()) is None:
+                return
+            records = parts.popleft()
+            try:
+                if isinstance(messages, list):
+                    futures = begin(messages if is_batch else messages[0])
+                    if futures is None and not lead.calls:
+                        breaker.leave(ticket, True)
+                        partition.finish(records)
+                        continue
+                    call = Call(records, ticket, futures or _NO_FUTURES)
+                else:
+                    call = Call(records, ticket, _NO_FUTURES, messages)
+            except (Exception, SystemExit) as raised:  # noqa: BLE001 - it is about the message
+                call = Call(records, ticket, _NO_FUTURES, self._failure_of(raised, older))
+            yield from self._advance(call)
+            may_go_on = lead.add(call, may_go_on=not (is_batch or breaker.is_open))
+            if not may_go_on or lead.is_oldest_due:
+                yield from self._finish_calls(all_of_them=not may_go_on)
+                if lead.calls and lead.calls[0].failure:
+                    return
+            lead.note_going_on()
+
+    def _advance(self, call: Call) -> Iterator[Any]:
+        """Goes through a call's work until only deliveries are left; the next time, to its end."""
+        older = sys.exception()
         try:
-            self._work.watch(Event(kind, *position, reason, error))
-        except Exception:
-            log.exception("watch failed on the event %r", kind)
+            for future in call.futures:
+                if type(future) is Deliveries:
+                    call.deliveries = future
+                    return
+                yield future
+        except (Exception, SystemExit) as raised:  # noqa: BLE001 - it is about the message
+            call.failure = self._failure_of(raised, older)
 
+    def _finish_calls(self, *, all_of_them: bool) -> Iterator[Any]:
+        """Finishes the oldest calls in their order, up to the first that has failed."""
+        lead = self._lead
+        while lead.calls and (all_of_them or lead.is_oldest_due):
+            yield from self._advance(lead.calls[0])
+            if lead.calls[0].failure:
+                return
+            call = lead.take_oldest()
+            self._work.breaker.leave(call.ticket, True)
+            self._partition.finish(call.records)
 
-def reason_of(error: BaseException) -> str:
-    """An error as events and the log show it."""
-    return f"{type(error).__name__}: {error}"
+    def _failure_of(self, raised: BaseException, older: BaseException | None) -> Failure:
+        outages.detach(raised, older)
+        return self._steps.failure_of(raised)

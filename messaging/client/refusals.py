@@ -97,7 +97,9 @@ def of_message(
     if code == KafkaError._MSG_TIMED_OUT or code in _INTERRUPTED:  # noqa: SLF001
         where = settings.get("bootstrap.servers")
         cause = f", so send it again: {error.str()}" if code in _INTERRUPTED else ""
-        return RefusedForNow(error, f"Kafka at {where} did not take a message for {topic} in time{cause}")
+        late = f"Kafka at {where} did not take a message for {topic} in time{cause}"
+        held = f"a message for {topic} was held back, because an earlier one was refused"
+        return RefusedForNow(error, held if delivery.is_behind_gap else late)
     if code in (KafkaError.TOPIC_AUTHORIZATION_FAILED, KafkaError.CLUSTER_AUTHORIZATION_FAILED):
         return RefusedClient(error, topic_refused(topic, "write to", settings))
     if code in MISSING:

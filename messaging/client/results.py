@@ -5,17 +5,33 @@ import inspect
 import subprocess
 import sys
 import threading
+import time
 from collections import deque
-from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator, KeysView, ValuesView
+from collections.abc import (
+    AsyncGenerator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    Generator,
+    Iterator,
+    KeysView,
+    ValuesView,
+)
 from concurrent.futures import CancelledError
+from contextlib import suppress
 from multiprocessing.process import BaseProcess
+from types import CoroutineType
 from typing import Any, NoReturn
 
 from messaging.client import outages, responses
+from messaging.client.delivery import Delivery
 from messaging.client.errors import Abandoned, SettingsError
+from messaging.client.threads import in_event_loop
 
 POLL_SECONDS = 0.1
 """How often a waiting thread checks whether the event loop is closed."""
+_TURN_SECONDS = 0.002
+"""How long handlers that never suspend may keep the event loop's other tasks waiting."""
 _LAZY = (Generator, AsyncGenerator, map, filter)
 """Iterators that defer their work. Not all do: a database cursor has done its work already."""
 _COLLECTIONS = (list, tuple, set, frozenset, deque, dict, KeysView, ValuesView)
@@ -24,6 +40,13 @@ _NEEDS_LOOP = ("no running event loop", "There is no current event loop", "Non-t
 """How asyncio's errors begin when it is used outside its loop; they have no class of their own."""
 _NOT_ITERATED = "whose work runs only when it is iterated: remove `yield`, or return a list"
 _INJECT = "inject must write its headers before it returns: use a plain `def`, without `async` or `yield`"
+type _Started = tuple[Any, asyncio.AbstractEventLoop | None]
+"""A future that a thread can wait for, and the loop on which it depends."""
+
+
+def is_async(function: Callable[[Any], Any]) -> bool:
+    """Whether calling it only makes a coroutine, and so cannot block."""
+    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)
 
 
 def generator_fault(name: str, function: object) -> str:
@@ -45,8 +68,12 @@ def refuse_pending_inject(result: object) -> None:
         raise TypeError(_INJECT)
 
 
+class Deliveries(list[Delivery]):
+    """Comes among the futures of a call, before these deliveries, if nothing else is left of its work."""
+
+
 class Caller:
-    """Calls an application's function outside the event loop, and returns when all its work is done."""
+    """Calls an application's function, and waits until all its work is done."""
 
     def __init__(
         self,
@@ -62,6 +89,7 @@ class Caller:
         self._loop = loop
         self._is_stopping = is_stopping
         self._async_call = async_call
+        self._turn_ends = 0.0
         if loop is None and inspect.iscoroutinefunction(function):
             raise SettingsError(f"{name} is async, so it needs an event loop: use `await {async_call}`")
 
@@ -93,35 +121,71 @@ class Caller:
                     f"write it as `async def`, and use `await {self._async_call}`"
                 )
             raise
+        if type(result) is CoroutineType and in_event_loop():
+            task = self._task_of(result)
+            if not task.done() or task.cancelled():
+                return self._after(task)
+            result = task.result()
         return None if result is None else self._finish([result])
+
+    def follow_in_loop(self, futures: Iterator[Any]) -> None:
+        """Asks for one future after another in the event loop, up to the first that only a thread can await.
+
+        What `futures` passes to `begin` meanwhile starts at once, without a change of threads.
+        """
+        with suppress(CancelledError):  # before it began: the calling thread goes on by itself
+            self._result(*self._start(_follow(futures)))
+
+    def _task_of(self, coroutine: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+        now = time.monotonic()
+        is_own_turn = now < self._turn_ends
+        if not is_own_turn:
+            self._turn_ends = now + _TURN_SECONDS
+        return asyncio.Task(coroutine, loop=self._loop, eager_start=is_own_turn)
+
+    def _after(self, task: asyncio.Task[Any]) -> Iterator[Any]:
+        yield task
+        if task.cancelled():
+            raise Abandoned if self._is_stopping() else CancelledError
+        if (result := task.result()) is not None:
+            yield from self._finish([result])
 
     def _finish(self, results: list[Any]) -> Iterator[Any]:
         """Waits for all parts even after one has failed, or the next attempt would overlap with them."""
         seen: dict[int, object] = {}
         errors: list[Exception] = []
-        while True:
+        while results:
             failed: list[Any] = []
             pending = _pending(results, seen, failed)
-            self._check(pending)
-            for response in failed:
-                if self._loop and responses.needs_loop(response):
-                    pending.append(_raise_in_loop(response))
-                    continue
-                try:
-                    responses.raise_for(response)
-                except Exception as error:  # noqa: BLE001 - raised below
-                    errors.append(error)
-            if not pending:
-                break
+            if pending and not (errors or failed) and {*map(type, pending)} == {Delivery}:
+                yield Deliveries(pending)
+                started: list[_Started] = [(delivery, None) for delivery in pending]
+            else:
+                self._check(pending)
+                started = [self._start(work) for work in (*pending, *self._raise_for(failed, errors))]
             results = []
-            for future, loop in [self._start(work) for work in pending]:
+            for future, loop in started:
                 yield future
                 try:
-                    results.append(self._result(future, loop))
+                    if type(result := self._result(future, loop)) not in _SCALARS:
+                        results.append(result)
                 except Exception as error:  # noqa: BLE001 - raised below
                     errors.append(error)
         if errors:
             raise ExceptionGroup(f"the work of {self._name} failed", errors) if errors[1:] else errors[0]
+
+    def _raise_for(self, failed: list[Any], errors: list[Exception]) -> list[Awaitable[None]]:
+        """Adds the errors of failed responses; returns work for those that only the event loop can read."""
+        pending: list[Awaitable[None]] = []
+        for response in failed:
+            if self._loop and responses.needs_loop(response):
+                pending.append(_raise_in_loop(response))
+                continue
+            try:
+                responses.raise_for(response)
+            except Exception as error:  # noqa: BLE001 - the caller raises it
+                errors.append(error)
+        return pending
 
     def _check(self, pending: list[Any]) -> None:
         for work in pending:
@@ -141,8 +205,7 @@ class Caller:
             return own if own.is_running() else None
         return self._loop
 
-    def _start(self, work: Any) -> tuple[Any, asyncio.AbstractEventLoop | None]:
-        """A future that a thread can wait for, and the loop on which it depends."""
+    def _start(self, work: Any) -> _Started:
         if _is_blocking_future(work) or (loop := self._loop_of(work)) is None:
             return work, None
         coroutine = _awaited(work)
@@ -185,7 +248,9 @@ def _pending(results: list[Any], seen: dict[int, object], failed: list[Any]) -> 
         if type(result) in _SCALARS or id(result) in seen:
             continue
         seen[id(result)] = result
-        if isinstance(result, _COLLECTIONS):
+        if type(result) is Delivery:
+            pending.append(result)
+        elif isinstance(result, _COLLECTIONS):
             results.extend([*result, *result.values()] if isinstance(result, dict) else result)
         elif isinstance(result, (Awaitable, *_LAZY)) or _is_blocking_future(result) or _refusal(result):
             pending.append(result)
@@ -225,6 +290,16 @@ async def _awaited(work: Awaitable[Any]) -> Any:
     except Exception as error:
         outages.detach(error, older)
         raise
+
+
+async def _follow(futures: Iterator[Any]) -> None:
+    for future in futures:
+        if not isinstance(future, asyncio.Task | Delivery):
+            return
+        with suppress(Exception, SystemExit, asyncio.CancelledError):  # `futures` looks at the result
+            await future
+        if not future.done():  # this task is cancelled, and a delivery cannot be
+            return
 
 
 async def _raise_in_loop(response: object) -> None:

@@ -46,19 +46,14 @@ class TracedHandler:
         self._handler = handler
         self._group = group
 
-    def call(self, given: Message | list[Message]) -> None:
-        """As `Caller.call`."""
+    def begin(self, given: Message | list[Message]) -> Iterator[Any] | None:
+        """As `Caller.begin`."""
         span, current = self._start(given)
         with _Inside(span, current):
-            self._handler.call(given)
-        span.end()
-
-    def begin(self, message: Message) -> Iterator[Any] | None:
-        """As `Caller.begin`."""
-        span, current = self._start(message)
-        with _Inside(span, current):
-            futures = self._handler.begin(message)
-        return _traced_futures(futures or iter(()), span, current)
+            futures = self._handler.begin(given)
+        if futures is None:
+            span.end()
+        return futures and _traced_futures(futures, span, current)
 
     def _start(self, given: Message | list[Message]) -> tuple[Span, context.Context]:
         first = given[0] if isinstance(given, list) else given

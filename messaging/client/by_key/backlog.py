@@ -3,20 +3,16 @@
 import heapq
 from collections import deque
 from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple
+from typing import Any
 
 from messaging.kafka.progress_note import MOST_KEYS, Progress, key_hash
 
 RECORD = 4_000
 """What each record counts for, besides its own bytes."""
 _NOTHING = Progress(0, 0)
-
-
-class _Head(NamedTuple):
-    """The oldest unfinished record of a key. No two have the same offset."""
-
-    offset: int
-    record: Any
+type _Key = bytes | int
+type _Head = tuple[int, _Key, Any]
+"""The oldest unfinished record of a key, after its offset and that key. No two have the same offset."""
 
 
 class Backlog:
@@ -26,17 +22,13 @@ class Backlog:
     lists the open keys, so no further key begins while the note is full.
     """
 
-    def __init__(
-        self,
-        inherited: Progress | None,
-        is_own: Callable[[Any], bool],
-        most_keys: Callable[[], int] = lambda: MOST_KEYS,
-    ) -> None:
+    def __init__(self, inherited: Progress | None, is_own: Callable[[Any], bool]) -> None:
         """Drops the records that `inherited` calls finished, and those that are not for this group."""
         self._is_own = is_own
-        self._most_keys = most_keys
-        self._queues: dict[bytes | int, deque[Any]] = {}
-        self._open: dict[bytes | int, int] = {}
+        self.most_keys = MOST_KEYS
+        """How many keys may be open: as many as the note can list."""
+        self._queues: dict[_Key, deque[Any]] = {}
+        self._open: dict[_Key, int] = {}
         """The offset of each open key's head."""
         self._continuing: list[_Head] = []
         """A heap of the open keys' heads that have not begun."""
@@ -58,14 +50,14 @@ class Backlog:
     @property
     def can_begin(self) -> bool:
         """Whether `begin` has a record."""
-        return bool(self._continuing or (self._unopened and len(self._open) < self._most_keys()))
+        return bool(self._continuing or (self._unopened and len(self._open) < self.most_keys))
 
     @property
     def is_next_inherited(self) -> bool:
         """Whether `begin` has the first record of a key that the inherited note calls unfinished."""
-        if not self._continuing or self._continuing[0].offset >= self._inherited.done_to:
+        if not self._continuing or self._continuing[0][0] >= self._inherited.done_to:
             return False
-        offset, record = self._continuing[0]
+        offset, _, record = self._continuing[0]
         return self._inherited.unfinished.get(key_hash(record.key(), offset)) == offset
 
     @property
@@ -95,9 +87,10 @@ class Backlog:
 
     def begin(self) -> Any:
         """Returns the next record. Its key stays taken until `finish`."""
-        offset, record = heapq.heappop(self._continuing or self._unopened)
-        self._open[_key_of(record)] = offset
-        self._begun_to = max(self._begun_to, offset + 1)
+        offset, key, record = heapq.heappop(self._continuing or self._unopened)
+        self._open[key] = offset
+        if offset >= self._begun_to:
+            self._begun_to = offset + 1
         return record
 
     def finish(self, record: Any) -> None:
@@ -119,7 +112,7 @@ class Backlog:
         """What to commit; None until something was fetched."""
         if self._read_to is None:
             return None
-        done_to = self._unopened[0].offset if self._unopened else self._read_to
+        done_to = self._unopened[0][0] if self._unopened else self._read_to
         offset = min(done_to, *self._open.values()) if self._open else done_to
         if self._rewound:
             offset = min(offset, *(event.offset() for event in self._rewound))
@@ -142,16 +135,16 @@ class Backlog:
             self._queues[key] = deque([record])
             self._offer(key, record)
 
-    def _offer(self, key: bytes | int, record: Any) -> None:
-        head = _Head(record.offset(), record)
-        if head.offset < self._begun_to:
-            self._open[key] = head.offset
-            heapq.heappush(self._continuing, head)
+    def _offer(self, key: _Key, record: Any) -> None:
+        offset = record.offset()
+        if offset < self._begun_to:
+            self._open[key] = offset
+            heapq.heappush(self._continuing, (offset, key, record))
         else:
-            heapq.heappush(self._unopened, head)
+            heapq.heappush(self._unopened, (offset, key, record))
 
 
-def _key_of(record: Any) -> bytes | int:
+def _key_of(record: Any) -> _Key:
     """A record without a key has no order, so its offset stands for a key of its own."""
-    key: bytes | int | None = record.key()
+    key: bytes | None = record.key()
     return record.offset() if key is None else key

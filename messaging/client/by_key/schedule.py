@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 from messaging.client.by_key.backlog import Backlog
 from messaging.client.by_key.throttle import Throttle
-from messaging.client.processor import Tries
+from messaging.client.steps import Tries
 
 _INHERITED_OUTAGES = 2
 """A key that the last consumer has left unfinished may be down. So it goes among those that wait."""
@@ -64,7 +64,9 @@ class Schedule[Partition: Source]:
         while self._delayed and self._delayed[0][0] <= self._clock():
             _, _, job = heapq.heappop(self._delayed)
             self._due[job.outages > 0].append(job)
-        return self._take_due(is_waiting=True) or self._take_due(is_waiting=False) or self._take_new()
+        if self._due[True] or self._due[False]:
+            return self._take_due(is_waiting=True) or self._take_due(is_waiting=False) or self._take_new()
+        return self._take_new()
 
     def finish(self, job: Job[Partition], worked: bool | None) -> None:
         """Takes back a job whose message is processed, or a dead letter."""
@@ -107,7 +109,6 @@ class Schedule[Partition: Source]:
             if not self._throttle.enter(0):
                 break
             del self._turns[partition]
-            job = Job(partition, partition.backlog.begin())
-            self.offer(partition)
-            return job
-        return self._take_due(is_waiting=True)
+            self._turns[partition] = None
+            return Job(partition, partition.backlog.begin())
+        return self._take_due(is_waiting=True) if self._due[True] else None

@@ -1,8 +1,8 @@
 """Makes the calls that the schedule allows. A message that waits for a delay or a future holds no thread."""
 
-import inspect
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
@@ -14,16 +14,14 @@ from messaging.client.by_key.throttle import Throttle
 from messaging.client.by_key.workers import Workers
 from messaging.client.damage import DamageGate
 from messaging.client.errors import Abandoned
-from messaging.client.message import Message
 from messaging.client.partition import MOST_HELD, Partition, Position
-from messaging.client.processor import Failure, Steps, Work
-from messaging.kafka.progress_note import MOST_KEYS, Progress, keys_per_note
+from messaging.client.results import Deliveries, is_async
+from messaging.client.steps import Failure, Steps, Work
+from messaging.kafka.progress_note import Progress, keys_per_note
 from messaging.registry.client import RegistryError
 
 TICK_SECONDS = 0.1
 """How often the scheduler asks whether the throttle allows a call again, and whether the loop is closed."""
-Begin = Callable[[Message], Iterator[Any] | None]
-"""Calls the handler; returns the futures of its unfinished work, as `Caller.begin` does."""
 
 
 class KeyedPartition(Partition):
@@ -35,9 +33,7 @@ class KeyedPartition(Partition):
         super().__init__(stopping, gate)
         self._scheduler = scheduler
         group = scheduler.work.rules.group
-        self.backlog = Backlog(
-            inherited, lambda record: not letters.is_for_another(record, group), lambda: scheduler.most_keys
-        )
+        self.backlog = Backlog(inherited, lambda record: not letters.is_for_another(record, group))
         self.steps = Steps(scheduler.work, self)
         self.calls = 0
         """The number of its messages that are in the handler, or whose failure is being dealt with."""
@@ -88,27 +84,25 @@ _Job = Job[KeyedPartition]
 class Scheduler:
     """Processes the records of all partitions of a consumer that has `concurrency`."""
 
-    def __init__(
-        self, work: Work, begin: Begin, freed: threading.Event, is_loop_closed: Callable[[], bool]
-    ) -> None:
+    def __init__(self, work: Work, freed: threading.Event, is_loop_closed: Callable[[], bool]) -> None:
         """Starts a thread for the delays. `freed` is set whenever a full partition has made room."""
         most = work.rules.concurrency or 1
         self.work = work
         self.lock = threading.RLock()
         self.call_ended = threading.Condition(self.lock)
         self._delay_added = threading.Condition(self.lock)
-        self._begin = begin
         self._freed = freed
         self._is_loop_closed = is_loop_closed
         self.throttle = Throttle(most, work.rules.breaker)
         self._schedule = Schedule[KeyedPartition](self.throttle)
-        self._blocking = Workers(most)
-        self._calling = Workers(1) if _is_async(work.rules.handle) else self._blocking
+        self._blocking = Workers(most, self._run)
+        self._calling = Workers(1, self._run) if is_async(work.rules.handle) else self._blocking
         self._awaited: dict[_Job, Iterator[Any]] = {}
+        self._ended: deque[tuple[_Job, bool | None]] = deque()
+        """The jobs that are finished, until a thread that has the lock tells the schedule."""
+        self._is_one_waiting = False
         self._is_closed = False
         self._partitions: set[KeyedPartition] = set()
-        self.most_keys = MOST_KEYS
-        """How many keys of each partition may be open: as many as its note can list."""
         threading.Thread(target=self._keep_time, name="messaging-delays", daemon=True).start()
 
     def add(self, partition: KeyedPartition) -> None:
@@ -139,7 +133,9 @@ class Scheduler:
         self._blocking.close()
 
     def _share_notes(self) -> None:
-        self.most_keys = max(1, keys_per_note(len(self._partitions)))
+        most_keys = max(1, keys_per_note(len(self._partitions)))
+        for partition in self._partitions:
+            partition.backlog.most_keys = most_keys
 
     def _keep_time(self) -> None:
         with self.lock:
@@ -155,12 +151,10 @@ class Scheduler:
         while job := self._schedule.take():
             job.partition.calls += 1
             # a repeat may wait for the registry or a queue, which must not hold up the other async calls
-            self._submit(self._blocking if job.tries.failures else self._calling, job, self._attempt)
+            (self._blocking if job.tries.failures else self._calling).submit((self._attempt, job))
 
-    def _submit(self, workers: Workers, job: _Job, step: Callable[[_Job], None]) -> None:
-        workers.submit(partial(self._run, job, step))
-
-    def _run(self, job: _Job, step: Callable[[_Job], None]) -> None:
+    def _run(self, task: tuple[Callable[[_Job], None], _Job]) -> None:
+        step, job = task
         try:
             step(job)
         except BaseException as error:  # noqa: BLE001 - the consumer's loop raises it
@@ -180,16 +174,20 @@ class Scheduler:
             self._fail(job, messages)
             return
         try:
-            futures = self._begin(messages[0])
+            futures = self.work.begin(messages[0])
         except (Exception, SystemExit) as raised:  # noqa: BLE001 - whatever a handler raises is about its message
             self._fail(job, steps.failure_of(raised))
         else:
-            self._go_on(futures or iter(()), job)
+            if futures is None:
+                self._finish(job, worked=True)
+            else:
+                self._go_on(futures, job)
 
     def _go_on(self, futures: Iterator[Any], job: _Job) -> None:
         """Takes the next future of the handler's work, and comes back when that is done."""
         try:
-            future = next(futures, None)
+            if type(future := next(futures, None)) is Deliveries:
+                future = next(futures)
         except (Exception, SystemExit) as raised:  # noqa: BLE001 - as above
             self._fail(job, job.partition.steps.failure_of(raised))
             return
@@ -199,14 +197,14 @@ class Scheduler:
             self._awaited[job] = futures
             future.add_done_callback(lambda _: self._wake(job))
         else:
-            self._submit(self._blocking, job, partial(self._go_on, futures))
+            self._blocking.submit((partial(self._go_on, futures), job))
 
     def _wake(self, job: _Job) -> None:
         if futures := self._awaited.pop(job, None):
-            self._submit(self._calling, job, partial(self._go_on, futures))
+            self._calling.submit((partial(self._go_on, futures), job))
 
     def _fail(self, job: _Job, failure: Failure) -> None:
-        self._submit(self._blocking, job, partial(self._deal_with, failure))
+        self._blocking.submit((partial(self._deal_with, failure), job))
 
     def _deal_with(self, failure: Failure, job: _Job) -> None:
         """Reports the failure, or writes the dead letter. Both may block."""
@@ -222,21 +220,26 @@ class Scheduler:
             self._end_call(job)
 
     def _finish(self, job: _Job, *, worked: bool | None) -> None:
+        """Only one thread waits for the lock, for all: a queue of them costs a thread switch a message."""
+        self._ended.append((job, worked))
+        if self._is_one_waiting:
+            return
+        self._is_one_waiting = True
         with self.lock:
-            if job.partition.holds():
-                self._freed.set()
-            self._schedule.finish(job, worked)
-            job.partition.finished += 1
-            if worked:  # the breaker never opens here, but the steps ask it whether other messages succeed
-                self.work.breaker.worked += 1
-            self._end_call(job)
+            self._is_one_waiting = False
+            while self._ended:
+                job, worked = self._ended.popleft()
+                held_bytes = job.partition.backlog.held_bytes
+                self._schedule.finish(job, worked)
+                if held_bytes > MOST_HELD >= job.partition.backlog.held_bytes:
+                    self._freed.set()
+                job.partition.finished += 1
+                if worked:  # the breaker never opens here, but the steps ask it whether others succeed
+                    self.work.breaker.worked += 1
+                self._end_call(job)
 
     def _end_call(self, job: _Job) -> None:
         job.partition.calls -= 1
-        if job.partition.is_revoked:
+        if not job.partition.calls and job.partition.is_revoked:
             self.call_ended.notify_all()
         self._start_calls()
-
-
-def _is_async(function: Callable[[Any], Any]) -> bool:
-    return inspect.iscoroutinefunction(function) or inspect.iscoroutinefunction(type(function).__call__)

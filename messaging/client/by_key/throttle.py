@@ -71,7 +71,8 @@ class Throttle:
         lane = self._waiting if outages else self._others
         lane.running -= 1
         if worked:
-            self._limit = min(self._most, self._limit + 1 / SUCCESSES)
+            if self._limit < self._most:
+                self._limit = min(self._most, self._limit + 1 / SUCCESSES)
             self._waiting.outages = self._others.outages = 0
             self._has_worked = True
         elif worked is False:

@@ -3,9 +3,10 @@
 Reports are received in a separate thread: the application's thread may be interrupted, and an event loop must
 not block.
 
-librdkafka's producer cannot go on after a refused batch, a fatal error, the loss of all brokers, or a long
-throttle. Each has the same cure: it gets no more messages, returns what it has not written, and a successor
-gets those first. The successor begins only after the last answer, so that no old request lands behind it.
+librdkafka's producer cannot go on after a refused batch, a fatal error, the loss of all brokers, a long
+throttle, or a gap in a consumer's `Line`. Each has the same cure: it gets no more messages, returns what it
+has not written, and a successor gets those first. The successor begins only after the last answer, so that no
+old request lands behind it.
 """
 
 import logging
@@ -49,6 +50,8 @@ _BATCH_SIZE = 1_000_000
 """librdkafka's default."""
 _BRIEF_SECONDS = 0.005
 _METADATA_SECONDS = 2.0
+_GAP_SECONDS = 0.5
+"""How long a successor waits after a gap in a `Line`, so that a running handler's message can join that."""
 _EXPIRY_SECONDS = 1.0
 """How often librdkafka looks for messages whose time is over. It gets that long to report them itself."""
 
@@ -68,6 +71,7 @@ class Poller:
         self._most_messages, most_bytes = settings.queue_limits(kafka)
         self._delivery_seconds = settings.delivery_seconds(kafka)
         self._expire_at = 0.0
+        self._gap_at = -_GAP_SECONDS
         self._unanswered: dict[Delivery, Headers | None] = {}
         """In the order in which they were sent, with their headers, which a report lacks."""
         self._offering: list[None] = []
@@ -181,7 +185,7 @@ class Poller:
         self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers | None
     ) -> bool:
         """Whether librdkafka has taken or refused the message; False if it is full or has stopped."""
-        if delivery.is_expired:
+        if delivery.is_expired or (delivery.line and delivery.is_behind_gap):
             self._refuse(Outgoing(delivery, value, key, headers), KafkaError(_TIMED_OUT))
             return True
         place = delivery.placement
@@ -293,6 +297,8 @@ class Poller:
             self._take_reports()
             self._unsent_count = len(returned)
         may_land_later = self._throttles.is_muted and len(returned) != self._unsent_count
+        if time.monotonic() < self._gap_at + _GAP_SECONDS:
+            return
         if len(self._producer) or may_land_later or any(each.is_asking for each in self._screens.values()):
             return
         if self._failure:
@@ -382,5 +388,8 @@ class Poller:
         except BaseException:
             log.exception("the report on a message for %s failed", delivery.topic)
         finally:
+            if delivery.error is not None and delivery.is_gap:  # librdkafka must give back those behind it
+                self._gap_at = time.monotonic()
+                self._give_up_producer()
             if delivery.is_answered:
                 self._unanswered.pop(delivery, None)

@@ -15,12 +15,13 @@ from messaging.client import letters
 from messaging.client.batches import Collector
 from messaging.client.breaker import Breaker
 from messaging.client.errors import Abandoned, SettingsError
-from messaging.client.handlers import Handler, handler_of
+from messaging.client.handlers import begin_of
 from messaging.client.message import Message
 from messaging.client.options import HandlingOptions
-from messaging.client.processor import Processor, Work
+from messaging.client.processor import Processor
 from messaging.client.results import Caller
 from messaging.client.rules import Event, Rules
+from messaging.client.steps import Work
 from messaging.client.testing.messages import FakeRecord, for_attempt
 from messaging.client.threads import in_event_loop, in_thread
 
@@ -35,6 +36,7 @@ class Options(HandlingOptions, total=False):
     tombstones: bool
 
 
+type _Begin = Callable[[Any], Iterator[Any] | None]
 type _Handle[Value, Key] = Callable[[Message[Value, Key]], Any] | Callable[[list[Message[Value, Key]]], Any]
 
 
@@ -106,7 +108,7 @@ def _rules(handle: Callable[[Any], Any], options: Options) -> Rules:
 def _deliver(
     rules: Rules, messages: Iterable[object], loop: asyncio.AbstractEventLoop | None, ended: threading.Event
 ) -> Outcome:
-    handle = handler_of(rules, loop, ended.is_set, "deliver_async(...)")
+    begin = begin_of(rules, Caller("handle", rules.handle, loop, ended.is_set, "deliver_async(...)"))
     watch = Caller("watch", rules.watch, loop, ended.is_set, "deliver_async(...)")
     given = _with_records(messages)
     in_order: dict[object, dict[FakeRecord, Message]] = {}
@@ -114,7 +116,7 @@ def _deliver(
         key = _key_of(message, record) if rules.concurrency else None
         in_order.setdefault((message.topic, message.partition, key), {})[record] = message
     calls = _Calls()
-    sequences = [_Sequence(rules, handle, watch, each, calls) for each in in_order.values()]
+    sequences = [_Sequence(rules, begin, watch, each, calls) for each in in_order.values()]
     if not rules.concurrency:
         for sequence in sequences:
             sequence.run()
@@ -187,13 +189,13 @@ class _Sequence:
     """The messages of one partition or key, and a processor's `Surroundings` that never sleep."""
 
     def __init__(
-        self, rules: Rules, handle: Handler, watch: Caller, messages: dict[FakeRecord, Message], calls: _Calls
+        self, rules: Rules, begin: _Begin, watch: Caller, messages: dict[FakeRecord, Message], calls: _Calls
     ) -> None:
         self.rules = rules
         self.messages = messages
         self.finished: set[FakeRecord] = set()
         self.dead_letters: dict[FakeRecord, DeadLetter] = {}
-        self._handle = handle
+        self._begin = begin
         self._watch = watch
         self._calls = calls
         self._outages = 0
@@ -204,7 +206,7 @@ class _Sequence:
             rules=self.rules,
             breaker=Breaker(sys.maxsize),  # `_report` stops the sequence where a real breaker would open
             read=self._read,
-            handle=self._call,
+            begin=self._call,
             watch=self._report,
             write_dead_letter=self._note_dead_letter,
         )
@@ -227,7 +229,8 @@ class _Sequence:
 
     def _call(self, given: Any) -> None:
         with self._calls.alone() if self._outages else self._calls.together():
-            self._handle.call(given)
+            for _ in self._begin(given) or ():
+                pass
 
     def _read(self, record: FakeRecord, attempt: int) -> Message:
         message = for_attempt(self.messages[record], attempt)

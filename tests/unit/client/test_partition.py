@@ -7,9 +7,9 @@ import pytest
 
 from messaging.client.breaker import Breaker
 from messaging.client.partition import AssignedPartition
-from messaging.client.processor import Work
 from messaging.client.reading import Reading
 from messaging.client.rules import Rules
+from messaging.client.steps import Work
 from messaging.client.testing.messages import FakeRecord
 
 
@@ -32,7 +32,7 @@ def start(request, freed):
             rules=Rules(handle=handle, group="g", **options),
             breaker=Breaker(5),
             read=Reading(None, plain=True).message,
-            handle=handle,
+            begin=handle,
             watch=watch,
             write_dead_letter=None,
         )

@@ -13,8 +13,9 @@ import pytest
 from messaging.client import Consumer, InvalidMessage, SettingsError, StaleTable, Unavailable
 from messaging.client.batches import BATCH_BYTES
 from messaging.client.breaker import Breaker
-from messaging.client.processor import Processor, Work
+from messaging.client.processor import Processor
 from messaging.client.rules import Rules
+from messaging.client.steps import Work
 from messaging.client.testing import deliver, deliver_async, message
 from messaging.client.testing.messages import FakeRecord
 
@@ -52,7 +53,7 @@ def pauses_for(errors, **options):
         rules=Rules(handle=handle, group="g", dead_letters=False, **options),
         breaker=breaker,
         read=lambda *_: message(1),
-        handle=handle,
+        begin=handle,
         watch=lambda _: None,
         write_dead_letter=None,
     )

@@ -8,9 +8,10 @@ import pytest
 from messaging.client.breaker import Breaker
 from messaging.client.codec import Codec
 from messaging.client.errors import Abandoned, SettingsError
-from messaging.client.processor import Processor, Work
+from messaging.client.processor import Processor
 from messaging.client.reading import Reading
 from messaging.client.rules import Rules
+from messaging.client.steps import Work
 from messaging.client.testing.messages import FakeRecord
 
 GOOD, ODD = 1, 2
@@ -49,7 +50,7 @@ def test_a_consumer_ends_at_the_first_message_that_needs_the_schema(codec_of, ne
         rules=Rules(handle=len, group="g", batch_size=2),
         breaker=Breaker(5),
         read=Reading(codec_of(newest), plain=False).message,
-        handle=len,
+        begin=lambda _: None,
         watch=lambda event: pytest.fail(str(event)),
         write_dead_letter=None,
     )
