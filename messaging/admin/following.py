@@ -1,7 +1,7 @@
 """Reads a topic's new records without end, through changes of its leaders and of its partitions."""
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 from messaging.admin.cluster import KafkaReader
@@ -12,7 +12,9 @@ from messaging.conventions.client_timeouts import REFRESH_MS
 from messaging.kafka.model import PartitionId
 
 
-def follow(cluster: KafkaReader, begin: Offsets, *, added: bool) -> Iterator[Record]:
+def follow(
+    cluster: KafkaReader, begin: Offsets, *, added: bool, before_waiting: Callable[[], None] = lambda: None
+) -> Iterator[Record]:
     """Yields the records of one topic from `begin` on; with `added`, also those of its later partitions.
 
     After each change, a new consumer begins at the present leaders. The old one may hear only from a broker
@@ -28,7 +30,7 @@ def follow(cluster: KafkaReader, begin: Offsets, *, added: bool) -> Iterator[Rec
             positions = dict.fromkeys(topic.leaders, 0) | positions
         leaders = ",".join(filter(None, set(topic.leaders.values())))
         client = cluster.client | ({"bootstrap.servers": leaders} if leaders else {})
-        for record in scan(client, positions, None, until=topic.has_changed):
+        for record in scan(client, positions, None, until=topic.has_changed, before_waiting=before_waiting):
             positions[record.topic, record.partition] = record.offset + 1
             yield record
 

@@ -5,13 +5,17 @@ Templates use these functions as filters, and JSON output uses :func:`plain`.
 
 import dataclasses
 from collections.abc import Mapping
-from datetime import UTC, datetime
+from datetime import datetime, timedelta
+from functools import lru_cache
 from typing import Any
 
 from messaging.texts.spellings import rounded_duration
 
 _KIBI = 1024
 _SIZES = ("KiB", "MiB", "GiB", "TiB")
+_EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - in UTC, which `iso` writes as Z
+_SECONDS = [f":{second:02}" for second in range(60)]
+_FRACTIONS = [f".{millisecond:03}Z" for millisecond in range(1000)]
 
 
 def number(value: int | None) -> str:
@@ -37,20 +41,27 @@ def moment(milliseconds: int | None) -> str:
     """A timestamp (ms since 1970) in UTC; the number itself if it is no valid date, a dash for None."""
     if milliseconds is None:
         return "\u2013"
-    try:
-        when = datetime.fromtimestamp(milliseconds / 1000, UTC)
-    except (ValueError, OverflowError, OSError):
-        return str(milliseconds)
-    return f"{when:%Y-%m-%d %H:%M:%S}.{milliseconds % 1000:03d}"
+    text = iso(milliseconds) or ""
+    return text.replace("T", " ").removesuffix("Z")
 
 
 def iso(milliseconds: int | None) -> str | None:
-    """Return a timestamp in ISO 8601; None stays None."""
+    """Return a timestamp in ISO 8601, or the number itself if it is no valid date; None stays None."""
     if milliseconds is None:
         return None
-    when = moment(milliseconds)
-    is_date = " " in when
-    return f"{when}Z".replace(" ", "T") if is_date else when
+    minute = _minute(milliseconds // 60_000)
+    if not minute:
+        return str(milliseconds)
+    return f"{minute}{_SECONDS[milliseconds // 1000 % 60]}{_FRACTIONS[milliseconds % 1000]}"
+
+
+@lru_cache(256)
+def _minute(minutes: int) -> str:
+    """Messages in a row mostly have the same minute."""
+    try:
+        return (_EPOCH + timedelta(minutes=minutes)).isoformat(timespec="minutes")
+    except OverflowError:
+        return ""
 
 
 def ago(milliseconds: int | None, now: float) -> str:

@@ -3,11 +3,12 @@
 import json
 import re
 import struct
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal, InvalidOperation
+from functools import cached_property, lru_cache
 from typing import Any, NamedTuple, Self
 
 from messaging.admin.record import json_line
@@ -44,11 +45,14 @@ class Field(NamedTuple):
         if isinstance(value, str):
             with suppress(ValueError, RecursionError):  # JSON without a schema is shown as text
                 value = json.loads(value)
-        return list(_values_at(value, self.path))
+        return _values_at(value, self.path)
 
     def is_in(self, message: Mapping[str, Any]) -> bool:
         """Whether the message has this field with a matching value."""
-        return any(_is_value(value, self.pattern) for value in self.values_in(message))
+        for value in self.values_in(message):  # noqa: SIM110 - a generator takes as long as the comparison
+            if _is_value(value, self.pattern):
+                return True
+        return False
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -63,15 +67,28 @@ class Match:
     values: Sequence[str] = ()
     """A part of the value's text."""
 
+    @cached_property
+    def parts(self) -> set[str]:
+        """The parts of a message that it looks at."""
+        is_used = {"key": any(self.keys), "headers": self.headers, "value": self.fields or any(self.values)}
+        return {part for part, used in is_used.items() if used}
+
     def __call__(self, message: Mapping[str, Any]) -> bool:
         """Checks a decoded message."""
-        key = message.get("key", message.get("keyBase64"))
-        return (
-            (not any(self.keys) or any(_is_key(key, pattern) for pattern in self.keys if pattern))
-            and all(has_header(message, header) for header in self.headers)
-            and all(field.is_in(message) for field in self.fields)
-            and (not any(self.values) or has_any(text_of(message, "value"), self.values))
-        )
+        if any(self.keys):
+            key = message.get("key", message.get("keyBase64"))
+            for pattern in self.keys:
+                if pattern and _is_key(key, pattern):
+                    break
+            else:
+                return False
+        for header in self.headers:
+            if not has_header(message, header):
+                return False
+        for field in self.fields:
+            if not field.is_in(message):
+                return False
+        return not any(self.values) or has_any(text_of(message, "value"), self.values)
 
     def in_parts(self) -> Self:
         """The match for which a part of the key, of a header or of a field is enough."""
@@ -86,7 +103,7 @@ class Match:
 
 def text_of(message: Mapping[str, Any], part: str) -> str:
     """Returns the key or value of a decoded message or header as text."""
-    return _text(message.get(part, message.get(f"{part}Base64")))
+    return _text(message[part] if part in message else message.get(f"{part}Base64"))
 
 
 def has_any(text: str, parts: Sequence[str]) -> bool:
@@ -96,12 +113,11 @@ def has_any(text: str, parts: Sequence[str]) -> bool:
 
 def is_whole(text: str, pattern: str) -> bool:
     """Whether a pattern matches a whole text. `*` stands for any characters, and is the only wildcard."""
-    first, *others = pattern.split("*")
-    if not others:
+    if "*" not in pattern:
         return text == pattern
+    first, *middle, last = pattern.split("*")
     if not text.startswith(first):
         return False
-    *middle, last = others
     position = len(first)
     for part in middle:
         if (found := text.find(part, position)) < 0:
@@ -119,12 +135,12 @@ def _anywhere(pattern: str) -> str:
 
 
 def _is_key(key: Any, pattern: str) -> bool:
-    if not isinstance(key, Mapping | list):
+    if not isinstance(key, (dict, list)):
         return _is_value(key, pattern)
     # Only a pattern that is written as JSON is held against that: others would match the fields' names.
     if '"' in pattern and is_whole(_text(key), pattern):
         return True
-    parts = key.values() if isinstance(key, Mapping) else key
+    parts = key.values() if isinstance(key, dict) else key
     return any(_is_key(part, pattern) for part in parts)
 
 
@@ -155,6 +171,8 @@ def _is_value(value: Any, pattern: str) -> bool:
 def _as_typed(value: float) -> str:
     """The shortest number that a float of 32 bits stores as this value: 21.3 for 21.299999237060547."""
     with suppress(OverflowError):
+        if _FLOAT.unpack(_FLOAT.pack(value))[0] != value:
+            return str(value)
         for digits in range(1, 10):
             text = f"{value:.{digits}g}"
             if _FLOAT.unpack(_FLOAT.pack(float(text)))[0] == value:
@@ -176,6 +194,7 @@ def _is_time(value: Any, pattern: str) -> bool:
     return micros in (value * 1000, value) or micros * 1000 == value
 
 
+@lru_cache(256)
 def _microseconds(text: str) -> int | None:
     """Since 1970 for a date, which is in UTC unless it names a zone; since midnight for a time of day."""
     with suppress(ValueError):
@@ -189,15 +208,20 @@ def _microseconds(text: str) -> int | None:
     return None
 
 
-def _values_at(value: Any, path: str | None) -> Iterator[Any]:
+def _values_at(value: Any, path: str | None) -> list[Any]:
     if isinstance(value, list):
-        for item in value:
-            yield from _values_at(item, path)
-    elif path is None:
-        yield value
-    elif isinstance(value, Mapping):
-        for name, member in value.items():  # a name may have dots of its own
-            if path == name:
-                yield from _values_at(member, None)
-            elif path.startswith(f"{name}."):
-                yield from _values_at(member, path.removeprefix(f"{name}."))
+        return [inner for item in value for inner in _values_at(item, path)]
+    if path is None:
+        return [value]
+    values = []
+    if isinstance(value, dict):
+        for name, rest in _first_steps(path):
+            if name in value:
+                values += _values_at(value[name], rest)
+    return values
+
+
+@lru_cache(256)
+def _first_steps(path: str) -> list[tuple[str, str | None]]:
+    """Each name that a path may begin with, and the path behind it: a name may have dots of its own."""
+    return [*((path[:at], path[at + 1 :]) for at, letter in enumerate(path) if letter == "."), (path, None)]

@@ -11,9 +11,11 @@ import base64
 import json
 import math
 import re
-from collections.abc import Mapping
+from _json import encode_basestring, make_encoder
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from decimal import Decimal
-from typing import Any
+from functools import cache, lru_cache
+from typing import Any, NamedTuple, Protocol
 
 from messaging.admin import formats
 from messaging.admin.codec import TopicCodec, readable
@@ -21,38 +23,92 @@ from messaging.admin.model import Record
 from messaging.admin.positions import moment
 from messaging.errors import MessagingError
 from messaging.registry.wire import WireError, id_of
-from messaging.texts.documents import load_json
+from messaging.texts.documents import load_json, refuse_deep
 from messaging.texts.numbers import exact_number
 from messaging.texts.text import LimitError
 
-_PARTS = [
-    part + suffix for part in ("key", "value") for suffix in ("", "Schema", "Message", "Base64", "Problem")
-]
-MEMBERS = frozenset(("topic", "partition", "offset", "timestamp", "headers", *_PARTS))
+
+class _Names(NamedTuple):
+    """The members for a key, or for a value."""
+
+    readable: str
+    schema: str
+    message: str
+    base64: str
+    problem: str
+
+
+_KEY = _Names("key", "keySchema", "keyMessage", "keyBase64", "keyProblem")
+_VALUE = _Names("value", "valueSchema", "valueMessage", "valueBase64", "valueProblem")
+MEMBERS = frozenset(("topic", "partition", "offset", "timestamp", "headers", *_KEY, *_VALUE))
 """The members that a document may have."""
 MOST_EXACT = 2**53
 """JSON parsers without integers, such as JavaScript's, round larger numbers."""
+_SHORT_KEY = 256
 
 
 class RecordDocumentError(MessagingError):
     """The document is not a record, or contradicts itself."""
 
 
-def document(record: Record, codec: TopicCodec | None, *, raw: bool = False) -> dict[str, Any]:
-    """Return a record as a document; `raw` keeps only the bytes of key and value."""
+class Selection(Protocol):
+    """Chooses records by their documents."""
+
+    @property
+    def parts(self) -> Collection[str]:
+        """Which of ``key``, ``value`` and ``headers`` it looks at; none if it chooses every record."""
+
+    def __call__(self, message: Mapping[str, Any], /) -> bool:
+        """Whether it chooses a document that has at least these parts."""
+
+
+def document(
+    record: Record, codec: TopicCodec | None, *, raw: bool = False, is_exact: bool = True
+) -> dict[str, Any]:
+    """Return a record as a document; `raw` keeps only the bytes of key and value.
+
+    Unless it `is_exact`, a key or value that is readable never has its bytes, too.
+    """
     members: dict[str, Any] = {
         "topic": record.topic,
         "partition": record.partition,
         "offset": record.offset,
         "timestamp": formats.iso(record.timestamp),
+        **_key(record, codec, raw, is_exact),
     }
-    # A key without a schema is bytes, whatever it begins with: a 64-bit number looks like a schema id.
-    is_encoded = codec and not raw and codec.has_key_schema(record)
-    members |= _part("key", record.key, codec if is_encoded else None, raw=raw)
-    members |= _part("value", record.value, codec, raw=raw)
+    _add(members, _VALUE, record.value, codec, raw, is_exact)
     if record.headers:
         members["headers"] = [_header(name, value) for name, value in record.headers]
     return members
+
+
+def parts_of(
+    record: Record, codec: TopicCodec | None, parts: Collection[str], *, raw: bool = False
+) -> dict[str, Any]:
+    """Return only these parts of a record's document, for a `Selection`."""
+    members: dict[str, Any] = {}
+    if "key" in parts:
+        members |= _key(record, codec, raw, is_exact=False)
+    if "value" in parts:
+        _add(members, _VALUE, record.value, codec, raw, is_exact=False)
+    if "headers" in parts:
+        members["headers"] = [_header(name, value) for name, value in record.headers]
+    return members
+
+
+def documents(
+    records: Iterable[Record],
+    codec: TopicCodec | None,
+    selection: Selection,
+    *,
+    raw: bool = False,
+    is_exact: bool = True,
+) -> Iterator[dict[str, Any]]:
+    """Yield the documents of the chosen records. Of the others, only what decides is decoded."""
+    parts = selection.parts
+    for record in records:
+        if not parts or selection(parts_of(record, codec, parts, raw=raw)):
+            yield document(record, codec, raw=raw, is_exact=is_exact)
 
 
 def producer_arguments(content: Any, codec: TopicCodec | None) -> dict[str, Any]:
@@ -82,10 +138,10 @@ def name_of(key: Any) -> Any:
 def json_line(content: object) -> str:
     """Return JSON on one line. NaN and infinity become strings; lone surrogates are escaped."""
     try:
-        text = _ON_ONE_LINE.encode(content)
+        text = "".join(_on_one_line(content, 0))
     except ValueError:
-        text = _ON_ONE_LINE.encode(_without_nan(content))
-    return text.encode(errors="backslashreplace").decode()
+        text = "".join(_on_one_line(_without_nan(content), 0))
+    return text if text.isascii() else text.encode(errors="backslashreplace").decode()
 
 
 def indented(content: object, most: int) -> str:
@@ -103,7 +159,13 @@ def indented(content: object, most: int) -> str:
 
 def parse_json(text: str | bytes) -> Any:
     """Parses JSON without rounding numbers; raises a ValueError."""
-    return load_json(text, parse_float=exact_number)
+    return load_json(text, cls=_exact_parser)
+
+
+@cache
+def _exact_parser() -> json.JSONDecoder:
+    """To create a parser takes as long as to parse a small message."""
+    return json.JSONDecoder(parse_float=exact_number)
 
 
 def _timestamp(text: str) -> int:
@@ -111,46 +173,79 @@ def _timestamp(text: str) -> int:
     return int(text) if re.fullmatch("[0-9]{12,15}", text) else moment(text)
 
 
-def _part(name: str, data: bytes | None, codec: TopicCodec | None, *, raw: bool) -> dict[str, Any]:
+def _key(record: Record, codec: TopicCodec | None, raw: bool, is_exact: bool) -> dict[str, Any]:
+    """Return the members of a record's key, which other records may share."""
+    # A key without a schema is bytes, whatever it begins with: a 64-bit number looks like a schema id.
+    of_key = codec if codec and not raw and codec.has_key_schema(record) else None
+    members = _key_members if record.key and len(record.key) > _SHORT_KEY else _remembered_key_members
+    return members(record.key, of_key, raw, is_exact)
+
+
+def _key_members(key: bytes | None, codec: TopicCodec | None, raw: bool, is_exact: bool) -> dict[str, Any]:
+    members: dict[str, Any] = {}
+    _add(members, _KEY, key, codec, raw, is_exact)
+    return members
+
+
+_remembered_key_members = lru_cache(10_000)(_key_members)
+"""Most topics have few keys, such as those of their devices."""
+
+
+def _add(
+    members: dict[str, Any],
+    names: _Names,
+    data: bytes | None,
+    codec: TopicCodec | None,
+    raw: bool,
+    is_exact: bool,
+) -> None:
+    """Add the members of a key or value."""
     if data is None:
-        return {name: None}
-    as_base64 = {f"{name}Base64": base64.b64encode(data).decode()}
-    if raw or (codec is None and data.startswith(b"\0")):
-        return as_base64
-    try:
-        shown = _shown(name, data, codec)
-        return shown if _round_trips(shown, name, data, codec) else shown | as_base64
-    except WireError as error:
-        return as_base64 | {f"{name}Problem": str(error)}
-    except (RecursionError, LimitError):
-        return as_base64 | {f"{name}Problem": "it is nested too deeply"}
+        members[names.readable] = None
+        return
+    problem = None
+    if not raw and (codec is not None or data[:1] != b"\0"):
+        try:
+            shown, is_sure = _shown(names, data, codec)
+            is_enough = is_sure or (shown and (not is_exact or _round_trips(shown, names, data, codec)))
+        except WireError as error:
+            problem = str(error)
+        except (RecursionError, LimitError):
+            problem = "it is nested too deeply"
+        else:
+            members |= shown
+            if is_enough:
+                return
+    members[names.base64] = base64.b64encode(data).decode()
+    if problem is not None:
+        members[names.problem] = problem
 
 
-def _shown(name: str, data: bytes, codec: TopicCodec | None) -> dict[str, Any]:
-    """Return the readable members of a key or value; none for binary data."""
-    number = id_of(data)
-    schema = codec.schema(number) if codec is not None and number else None
-    try:
-        value = readable(data, schema)
-    except UnicodeDecodeError:
-        return {}
-    if not schema:
-        return {name: value}
-    message = schema.message_in(data)
-    return {name: value, f"{name}Schema": schema.id} | ({f"{name}Message": message} if message else {})
+def _shown(names: _Names, data: bytes, codec: TopicCodec | None) -> tuple[dict[str, Any], bool]:
+    """Return the readable members of a key or value, none for binary data; True if they are sure to do."""
+    if codec is None or not (number := id_of(data)):
+        try:
+            value = readable(data, None)
+        except UnicodeDecodeError:
+            return {}, False
+        return {names.readable: value}, isinstance(value, str)
+    schema = codec.schema(number)
+    value, is_sure = schema.read_saved(data)
+    shown = {names.readable: value, names.schema: schema.id}
+    if message := schema.message_in(data):
+        shown[names.message] = message
+    if not is_sure:
+        refuse_deep(shown)  # such a record could not be read again
+    return shown, is_sure
 
 
-def _round_trips(shown: Mapping[str, Any], name: str, data: bytes, codec: TopicCodec | None) -> bool:
+def _round_trips(shown: Mapping[str, Any], names: _Names, data: bytes, codec: TopicCodec | None) -> bool:
     """Return whether the members give the same bytes after an ordinary JSON parser has read them."""
-    number = shown.get(f"{name}Schema")
-    if not shown:
-        return False
-    text = json_line(shown)
+    number = shown.get(names.schema)
     if number and codec and not codec.schema(number).is_canonical:
-        load_json(text)  # a record that is too deep could not be read again
         return False
     try:
-        return _bytes(load_json(text, parse_int=_rounded), name, codec) == data
+        return _bytes(load_json(json_line(shown), parse_int=_rounded), names.readable, codec) == data
     except LimitError:
         raise
     except (MessagingError, ValueError, OverflowError):
@@ -165,7 +260,8 @@ def _bytes(content: Mapping[str, Any], name: str, codec: TopicCodec | None) -> b
         except (ValueError, TypeError):
             raise RecordDocumentError(f"{name}Base64 is not valid base64") from None
         can_compare = name in content and (codec is not None or schema is None)
-        shown = _shown(name, data, None if schema is None else codec) if can_compare else {}
+        names = _KEY if name == "key" else _VALUE
+        shown = _shown(names, data, None if schema is None else codec)[0] if can_compare else {}
         if can_compare and _compared(content[name]) != _compared(shown.get(name)):
             raise RecordDocumentError(
                 f"{name} and {name}Base64 are not the same: take out the one that is wrong"
@@ -213,7 +309,18 @@ def _plain(value: bytes | Decimal) -> str | float:
     return float(value) if isinstance(value, Decimal) else value.decode("latin-1")
 
 
-_ON_ONE_LINE = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), default=_plain, allow_nan=False)
+_on_one_line = make_encoder(
+    markers=None,
+    default=_plain,
+    encoder=encode_basestring,
+    indent=None,
+    key_separator=":",
+    item_separator=",",
+    sort_keys=False,
+    skipkeys=False,
+    allow_nan=False,
+)
+"""`json.JSONEncoder` creates this anew for each text, which takes a third of the time for a small message."""
 _ON_LINES = json.JSONEncoder(ensure_ascii=False, indent=2, default=_plain)
 _NOT_FINITE = re.compile("(NaN|-?Infinity)$")
 

@@ -1,9 +1,11 @@
 """Reads partitions between offsets, or continuously. It joins no group and commits no offsets."""
 
 import uuid
+from bisect import bisect_right
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
+from operator import methodcaller
 from typing import Any
 
 from confluent_kafka import TIMESTAMP_NOT_AVAILABLE, Consumer, KafkaError, KafkaException, TopicPartition
@@ -20,6 +22,7 @@ SILENCE_SECONDS = 30.0
 """A cluster that does not answer for this long counts as unavailable."""
 _POLL_SECONDS = 0.1
 _LEADER_SECONDS = 1.0
+_offset = methodcaller("offset")
 
 
 class LateError(ReadError):
@@ -38,12 +41,13 @@ def scan(
     most: float = float("inf"),
     *,
     until: Callable[[], bool] = lambda: False,
+    before_waiting: Callable[[], None] = lambda: None,
 ) -> Iterator[Record]:
     """Records of partitions, in order within each; only committed ones unless `client` says otherwise.
 
     `client` has librdkafka's settings for the cluster. Without an `end` it stops only once `until` is true,
     with a `deadline` it raises a LateError. It returns at most `most` records of each partition. At a damaged
-    batch it raises a DamagedBatchError.
+    batch it raises a DamagedBatchError. It calls `before_waiting` once all that has arrived is taken.
     """
     left = {partition: most for partition in begin if end is None or begin[partition] < end[partition]}
     if not left:
@@ -51,6 +55,7 @@ def scan(
     settings = {
         "isolation.level": "read_committed",
         "fetch.wait.max.ms": 100,
+        "fetch.queue.backoff.ms": 10,  # by default, a full queue stops fetching for a second
         **client,
         **METADATA,
         "check.crcs": True,
@@ -74,20 +79,16 @@ def scan(
             elif end is not None and not silence.left():
                 raise ReadError(_silence(consumer, min(left), begin[min(left)]))
             events = () if first is None else (first, *consumer.consume(BATCH, 0))
-            for message in _trusted(consumer, events, orders):
-                partition, offset = (message.topic(), message.partition()), message.offset()
-                if partition not in left:
-                    continue
-                _check(deadline)
-                is_record = message.error() is None
-                if is_record and (end is None or offset < end[partition]):
-                    left[partition] -= 1
-                    yield _record(message)
-                if not left[partition] or (
-                    end is not None and (not is_record or offset >= end[partition] - 1)
-                ):
+            for partition, run in _trusted(consumer, events, orders):
+                last = end[partition] - 1 if end else float("inf")
+                wanted = run[: bisect_right(run, last, key=_offset)][: int(min(len(run), left[partition]))]
+                left[partition] -= len(wanted)
+                records = _records(partition, wanted)
+                yield from _in_time(records, deadline) if deadline else records
+                if not left[partition] or (end and (not run or run[-1].offset() >= last)):
                     del left[partition], orders[partition]
                     consumer.pause([TopicPartition(*partition)])
+            before_waiting()
     except KafkaException as error:
         raise ReadError(f"Kafka did not give the records: {error.args[0].str()}") from error
     finally:
@@ -100,10 +101,17 @@ def _check(deadline: Deadline | None) -> None:
         raise LateError("Kafka gave no records in time")
 
 
+def _in_time(records: list[Record], deadline: Deadline) -> Iterator[Record]:
+    """The caller may take long for each record."""
+    for record in records:
+        _check(deadline)
+        yield record
+
+
 def _trusted(
     consumer: Consumer, events: Sequence[Any], orders: Mapping[PartitionId, OffsetOrder]
-) -> Iterator[Any]:
-    """Yields the records and ends of the partitions in `orders`, which may shrink, up to a damaged batch."""
+) -> Iterator[tuple[PartitionId, list[Any]]]:
+    """Yields runs of the partitions in `orders`, which may shrink, up to damage. An empty one is an end."""
     holding = [partition for partition, order in orders.items() if order.is_holding]
     fetched_again = set()
     for partition, run, is_cut in runs(events, holding, has_more=len(events) > BATCH):
@@ -116,13 +124,14 @@ def _trusted(
                         raise DamagedBatchError(damaged_batches.description(event, _leader(consumer, key)))
                 elif not _is_recoverable(event.error()) and is_wanted:
                     orders[key].reach_end(event.offset())
-                    yield event
+                    yield key, []
         elif partition in orders and partition not in fetched_again:
             order = orders[partition]
             passed, doubt = order.take(
                 run, partial(damaged_batches.log_end, consumer, partition), is_cut=is_cut
             )
-            yield from passed
+            if passed:
+                yield partition, passed
             if doubt and partition in orders:
                 if doubt.damage:
                     leader = _leader(consumer, partition)
@@ -156,14 +165,12 @@ def _is_recoverable(error: KafkaError | None) -> bool:
     raise ReadError(f"Kafka did not give the records: {error.str()}")
 
 
-def _record(message: Any) -> Record:
-    kind, timestamp = message.timestamp()
-    return Record(
-        topic=message.topic(),
-        partition=message.partition(),
-        offset=message.offset(),
-        timestamp=None if kind == TIMESTAMP_NOT_AVAILABLE else timestamp,
-        key=message.key(),
-        value=message.value(),
-        headers=tuple(message.headers() or ()),
-    )
+def _records(partition: PartitionId, messages: list[Any]) -> list[Record]:
+    topic, number = partition
+    records = []
+    for message in messages:
+        kind, timestamp = message.timestamp()
+        time = None if kind == TIMESTAMP_NOT_AVAILABLE else timestamp
+        headers = tuple(message.headers() or ())
+        records.append(Record(topic, number, message.offset(), time, message.key(), message.value(), headers))
+    return records

@@ -13,7 +13,8 @@ from messaging.admin.positions import GRAMMAR
 from messaging.cli import amounts, context, output
 from messaging.cli.command_groups import verbs
 from messaging.cli.consent import Consent, DryRun, Execute, Yes
-from messaging.cli.messages import Fields, decoder, print_messages
+from messaging.cli.message_printer import MessagePrinter
+from messaging.cli.messages import Fields, decoder
 from messaging.cli.output import Form, PartitionNumbers, options
 from messaging.errors import CommandError
 from messaging.messages import consume
@@ -68,7 +69,7 @@ def show(
     fields = [Field.parse(text) for text in field or ()]
     match = Filter(
         errors=where or (), keys=key or (), exact_keys=exact_key or (), fields=fields, offset=offset
-    ).match
+    )
     platform, cluster = context.connect(ctx)
     with decoder(platform) as codec:
         has_empty_range = bool(offset)
@@ -90,7 +91,7 @@ def show(
                 for letter in letters:
                     output.say(f"{text_of(letter)}\n")
             else:
-                print_messages(letters, codec)
+                MessagePrinter(codec).print(letters)
     if has_empty_range:
         _note_empty_range(offset)
 

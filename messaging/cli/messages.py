@@ -2,7 +2,7 @@
 
 import itertools
 import sys
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Annotated, Any
@@ -11,12 +11,12 @@ import typer
 
 from messaging.admin import lookup
 from messaging.admin.codec import TopicCodec
-from messaging.admin.matching import Field, Match, text_of
+from messaging.admin.matching import Field, Match
 from messaging.admin.positions import GRAMMAR
-from messaging.admin.record import json_line
 from messaging.cli import amounts, context
 from messaging.cli.consent import Consent, DryRun, Yes
-from messaging.cli.output import Follow, Form, PartitionNumbers, TopicName, note, options, say_json
+from messaging.cli.message_printer import MessagePrinter
+from messaging.cli.output import Follow, Form, PartitionNumbers, TopicName, note, options
 from messaging.errors import CommandError
 from messaging.messages.consume import read
 from messaging.messages.latest import read_latest
@@ -26,7 +26,6 @@ from messaging.messages.produce.sending import TopicWriter
 from messaging.registry.client import RegistryError
 from messaging.registry.wire import WITHOUT_ID
 from messaging.stack.connection import ClusterAccess
-from messaging.texts.text import visible
 
 app = typer.Typer(add_completion=False)
 
@@ -35,7 +34,6 @@ Fields = Annotated[
     typer.Option("--field", help="Only values with this field, PATH=VALUE; * is a wildcard."),
 ]
 
-_MAX_REASONS = 20
 _ABOUT_GROUP = (
     "This command joins no group and commits nothing: --group only begins at the offsets of an existing "
     "group. Leave it out to read from the beginning"
@@ -96,9 +94,11 @@ def consume(
             lookup.group(cluster, group)
         except CommandError as error:
             raise CommandError(f"{error}\n{_ABOUT_GROUP}") from None
+    is_exact = options.output is Form.JSON
     with decoder(platform) as codec, suppress(KeyboardInterrupt):
+        printer = MessagePrinter(codec, raw=raw)
         if latest:
-            messages = read_latest(cluster, partitions, codec, match, note, raw=raw)
+            messages = read_latest(cluster, partitions, codec, match, note, raw=raw, is_exact=is_exact)
         else:
             messages = read(
                 cluster,
@@ -111,41 +111,30 @@ def consume(
                 follow=follow,
                 added=not partition,
                 raw=raw,
+                is_exact=is_exact,
+                before_waiting=printer.flush,
             )
         if codec and not raw:
-            messages = _noting_missing_id(messages, codec)
-        print_messages(itertools.islice(messages, most or None), codec, raw=raw)
+            messages = _noting_missing_id(messages, codec, printer)
+        printer.print(itertools.islice(messages, most or None))
     for hint in match.hints():
         note(hint)
 
 
-def _noting_missing_id(messages: Iterator[dict[str, Any]], codec: TopicCodec) -> Iterator[dict[str, Any]]:
+def _noting_missing_id(
+    messages: Iterator[dict[str, Any]], codec: TopicCodec, printer: MessagePrinter
+) -> Iterator[dict[str, Any]]:
     """Pass the messages on, and remark on the first value of a stream that has no schema id."""
     for message in messages:
-        has_value = message.get("value") is not None or "valueBase64" in message
-        if has_value and not message.keys() & {"valueSchema", "valueProblem"}:
+        has_id = "valueSchema" in message or "valueProblem" in message
+        if not has_id and (message.get("value") is not None or "valueBase64" in message):
             with suppress(RegistryError):  # a plain topic can be read without the registry
                 if codec.has_subject(message["topic"], "value"):
-                    position = f"{message['partition']}:{message['offset']}"
-                    note(f"{position}: the value names no schema, so it is not decoded. {WITHOUT_ID}")
+                    printer.note(message, f"the value names no schema, so it is not decoded. {WITHOUT_ID}")
             yield message
             break
         yield message
     yield from messages
-
-
-def print_messages(
-    messages: Iterable[Mapping[str, Any]], codec: TopicCodec | None, *, raw: bool = False
-) -> None:
-    """Print decoded messages, one a line."""
-    explained: set[str] = set()
-    for message in messages:
-        if options.output is Form.TABLE and not raw:
-            _explain_bytes(message, codec, explained)
-        if options.output is Form.JSON:
-            say_json(json_line(message))
-        else:
-            typer.echo(_line_of(message))
 
 
 @contextmanager
@@ -153,28 +142,6 @@ def decoder(platform: ClusterAccess) -> Iterator[TopicCodec | None]:
     """Yields a codec for the platform's schemas; None if there is no registry."""
     with platform.registry_client() as registry:
         yield TopicCodec(registry) if registry else None
-
-
-def _explain_bytes(message: Mapping[str, Any], codec: TopicCodec | None, explained: set[str]) -> None:
-    """Says why a key or value is shown as base64, once for each reason."""
-    for part in ("key", "value"):
-        if part in message or len(explained) >= _MAX_REASONS:
-            continue
-        no_schema = "it has no schema" if codec else "no --registry is given"
-        reason = message.get(f"{part}Problem") or f"it is not text, and {no_schema}"
-        if (text := f"the {part} is shown as base64: {reason}") not in explained:
-            explained.add(text)
-            note(f"{message['partition']}:{message['offset']}: {text}")
-
-
-def _line_of(message: Mapping[str, Any]) -> str:
-    position = f"{message['partition']}:{message['offset']}"
-    if options.output is Form.NAME:
-        return position
-    headers = (f"{header['name']}={text_of(header, 'value')}" for header in message.get("headers", ()))
-    key = text_of(message, "key")
-    value = text_of(message, "value")
-    return visible("  ".join((position, message["timestamp"] or "-", key, value, *headers)))
 
 
 @app.command()

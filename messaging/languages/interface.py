@@ -124,6 +124,10 @@ class Coder(ABC):
         not match this schema, a ResolutionError if the reader cannot read it.
         """
 
+    def read_saved(self, data: bytes) -> tuple[Any, bool]:
+        """Decodes a message to JSON values; True if these are shallow, and sure to give the same bytes."""
+        return self.read(data, logical=False), False
+
     def read_whole(self, data: bytes, reader: Self) -> Any:
         """Like `read`, but the value also keeps each field of this schema that the reader lacks."""
         return self.read(data, reader)

@@ -1,6 +1,6 @@
 """Reads, decodes and filters the messages of a topic, without committing offsets."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from messaging.admin import following, lookup
@@ -9,7 +9,7 @@ from messaging.admin.codec import TopicCodec
 from messaging.admin.messages import newest
 from messaging.admin.model import Offsets, Record
 from messaging.admin.positions import parse_range
-from messaging.admin.record import document
+from messaging.admin.record import Selection, documents
 from messaging.admin.scan import scan
 from messaging.kafka.model import PartitionId
 
@@ -18,7 +18,7 @@ def read(
     cluster: KafkaReader,
     partitions: Sequence[PartitionId],
     codec: TopicCodec | None,
-    match: Callable[[Mapping[str, Any]], bool],
+    match: Selection,
     *,
     offset: str = "",
     group: str = "",
@@ -26,17 +26,20 @@ def read(
     follow: bool = False,
     added: bool = False,
     raw: bool = False,
+    is_exact: bool = True,
+    before_waiting: Callable[[], None] = lambda: None,
 ) -> Iterator[dict[str, Any]]:
     """Yield matching messages: from an `offset`, from a `group`'s offsets, or the newest `tail`.
 
-    With `added`, `follow` also reads the partitions that the topic gets meanwhile.
+    With `added`, `follow` also reads the partitions that the topic gets meanwhile. `raw` and `is_exact` are
+    as for `document`. It calls `before_waiting` whenever the next message may take a while.
     """
 
     def matching(records: Iterator[Record]) -> Iterator[dict[str, Any]]:
-        return filter(match, (document(record, codec, raw=raw) for record in records))
+        return documents(records, codec, match, raw=raw, is_exact=is_exact)
 
     def between(begin: Offsets, end: Offsets) -> Iterator[dict[str, Any]]:
-        return matching(scan(cluster.client, begin, end))
+        return matching(scan(cluster.client, begin, end, before_waiting=before_waiting))
 
     marks = lookup.watermarks(cluster, partitions)
     begin, end = (lookup.offsets(cluster, marks, position) for position in parse_range(offset))
@@ -49,4 +52,5 @@ def read(
     else:
         yield from between(begin, end)
     if follow:
-        yield from matching(following.follow(cluster, end, added=added))
+        before_waiting()
+        yield from matching(following.follow(cluster, end, added=added, before_waiting=before_waiting))

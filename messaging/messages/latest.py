@@ -1,7 +1,7 @@
 """Reads the newest value of each key of a topic, by the rules of the clients' tables."""
 
 import marshal
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 from typing import Any
@@ -11,7 +11,7 @@ from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import TopicCodec
 from messaging.admin.model import Record
 from messaging.admin.positions import parse_range
-from messaging.admin.record import document
+from messaging.admin.record import Selection, documents
 from messaging.admin.scan import scan
 from messaging.errors import CommandError
 from messaging.kafka.model import PartitionId
@@ -26,10 +26,11 @@ def read_latest(
     cluster: KafkaReader,
     partitions: Sequence[PartitionId],
     codec: TopicCodec | None,
-    match: Callable[[Mapping[str, Any]], bool],
+    match: Selection,
     note: Callable[[str], None],
     *,
     raw: bool = False,
+    is_exact: bool = True,
 ) -> Iterator[dict[str, Any]]:
     """Yields the newest messages that match and are in these partitions, by partition and offset.
 
@@ -40,19 +41,10 @@ def read_latest(
     begin, end = (lookup.offsets(cluster, marks, position) for position in parse_range(""))
     newest = _newest(scan(cluster.client, begin, end), _Keys(topic, codec), note)
     wanted = {number for _, number in partitions}
-    for entry in sorted(entry for _, entry in newest.entries() if entry.partition in wanted):
-        timestamp, key, value, headers = marshal.loads(entry.value)  # noqa: S302 - `_newest` has made it
-        record = Record(
-            topic=topic,
-            partition=entry.partition,
-            offset=entry.offset,
-            timestamp=timestamp,
-            key=key,
-            value=value,
-            headers=headers,
-        )
-        if match(message := document(record, codec, raw=raw)):
-            yield message
+    entries = sorted(entry for _, entry in newest.entries() if entry.partition in wanted)
+    # `_newest` has packed the values.
+    records = (Record(topic, entry.partition, entry.offset, *marshal.loads(entry.value)) for entry in entries)  # noqa: S302
+    yield from documents(records, codec, match, raw=raw, is_exact=is_exact)
 
 
 class _Keys:

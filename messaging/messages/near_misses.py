@@ -15,6 +15,7 @@ class NearMisses:
 
     def __init__(self, match: Match) -> None:
         self._match = match
+        self.parts = match.parts
         self._in_parts = match.in_parts()
         self._has_found = False
         self._has_found_parts = False
@@ -32,16 +33,22 @@ class NearMisses:
             self._has_found = True
             return True
         if not self._has_found:
-            self._has_found_parts = self._has_found_parts or self._in_parts(message)
+            self._notice(message)
+        return False
+
+    def _notice(self, message: Mapping[str, Any]) -> None:
+        self._has_found_parts = self._has_found_parts or self._in_parts(message)
+        if self._unseen:
             self._unseen = [field for field in self._unseen if not field.values_in(message)]
+        if self._unmatched and not self._has_found_parts:
             self._unmatched = [field for field in self._unmatched if not field.is_in(message)]
             for field in self._unmatched:
                 values = (value for value in field.values_in(message) if value is not None)
                 self._examples.update((field.path, value) for value in values)
+        if self._unseen_headers:
             self._unseen_headers = [name for name in self._unseen_headers if not has_header(message, name)]
-            value = message.get("value")
-            self._names = list(value) if isinstance(value, Mapping) else self._names or []
-        return False
+        value = message.get("value")
+        self._names = list(value) if self._unseen and isinstance(value, dict) else self._names or []
 
     def hints(self) -> Iterator[str]:
         """What to try, if messages were read and none has matched."""

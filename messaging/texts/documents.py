@@ -19,6 +19,7 @@ MAX_YAML_VALUES = 1_000_000
 """Keys, scalars, lists and mappings together. An alias counts as everything that it repeats."""
 MAX_JSON_DEPTH = 500
 _MAX_NUMBER_LENGTH = 1000
+_COLLECTIONS = (dict, list)
 
 
 class DocumentError(ValueError):
@@ -222,19 +223,20 @@ def load_json(text: str | bytes, *, depth: int = MAX_JSON_DEPTH, **hooks: Any) -
         document = json.loads(text, **hooks)
     except RecursionError:
         raise DocumentLimitError(_too_deep(depth)) from None
-    if len(text) > 2 * depth:
-        level = [document]
-        for _ in range(depth):
-            members = (
-                part.values() if isinstance(part, dict) else part
-                for part in level
-                if isinstance(part, dict | list)
-            )
-            level = [member for group in members for member in group if isinstance(member, dict | list)]
-            if not level:
-                return document
-        raise DocumentLimitError(_too_deep(depth))
+    if len(text) > 2 * depth and (not isinstance(text, str) or text.count("[") + text.count("{") > depth):
+        refuse_deep(document, depth)
     return document
+
+
+def refuse_deep(document: object, depth: int = MAX_JSON_DEPTH) -> None:
+    """Raises a DocumentLimitError if lists and objects are nested in more than `depth` levels."""
+    level = [document] if isinstance(document, _COLLECTIONS) else []
+    for _ in range(depth):
+        members = (part.values() if isinstance(part, dict) else part for part in level)
+        level = [member for group in members for member in group if isinstance(member, _COLLECTIONS)]
+        if not level:
+            return
+    raise DocumentLimitError(_too_deep(depth))
 
 
 def read_json(text: str, *, depth: int = MAX_JSON_DEPTH) -> object:

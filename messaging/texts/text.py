@@ -85,6 +85,8 @@ def counted(count: int, noun: str) -> str:
 
 def visible(text: str, *, keep: str = "") -> str:
     """The text with escapes for its control characters, except those in `keep`."""
+    if text.isprintable():
+        return text
     return _CONTROLS.sub(
         lambda match: match[0] if match[0] in keep else match[0].encode("unicode_escape").decode(), text
     )
@@ -92,6 +94,8 @@ def visible(text: str, *, keep: str = "") -> str:
 
 def visible_in_json(text: str) -> str:
     """The same with JSON's escapes, which keep a document's value. Line breaks and tabs stay."""
+    if text.isprintable():
+        return text
     return _CONTROLS.sub(lambda match: match[0] if match[0] in "\r\n\t" else f"\\u{ord(match[0]):04x}", text)
 
 

@@ -188,6 +188,23 @@ class AvroCoder(Coder):
             raise WireError(f"{left} bytes follow the data of schema {self.id}")
         return value
 
+    def read_saved(self, data: bytes) -> tuple[Any, bool]:
+        """It is sure of what Avro's libraries usually write, unless a union or a number leaves a doubt."""
+        if decoder := self._usual_decoder:
+            try:
+                value, end = decoder.read(data, HEADER)
+                if end == len(data):
+                    return value, True
+            except Exception:  # noqa: BLE001, S110 - if the data is corrupt, `read` says so
+                pass
+        return super().read_saved(data)
+
+    @cached_property
+    def _usual_decoder(self) -> Decoder | None:
+        from messaging.languages.avro import usual  # loaded late: applications do not need it
+
+        return usual.UsualDecoder(self._schema) if usual.is_shallow(self.shape) else None
+
     def read_whole(self, data: bytes, reader: Self) -> Any:
         """A field that an alias has renamed has both names."""
         return self.read(data, reader, is_whole=True)

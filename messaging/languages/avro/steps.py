@@ -124,13 +124,22 @@ def union(branches: Sequence[Source]) -> Source:
 def array(item: Source, *, is_empty: bool) -> Source:
     """Decodes an array. `is_empty` says that its items take no bytes."""
     check = Source("" if is_empty else "if count > len(data) - at:\n    raise EOFError")
-    return _blocks(Source("[]"), check, Source("$item\nitems.append(value)", item=_in_loop(item)))
+    return _blocks(Source("[]"), check, array_item(item))
+
+
+def array_item(item: Source) -> Source:
+    """Decodes an item, and adds it to `items`."""
+    return Source("$item\nitems.append(value)", item=_in_loop(item))
 
 
 def mapping(value: Source) -> Source:
     """Decodes a map."""
-    item = Source("$name\nkey = value\n$value\nitems[key] = value", name=_STRING, value=_in_loop(value))
-    return _blocks(Source("{}"), Source(""), item)
+    return _blocks(Source("{}"), Source(""), map_item(_STRING, value))
+
+
+def map_item(name: Source, value: Source) -> Source:
+    """Decodes a name and its value, and adds them to `items`."""
+    return Source("$name\nkey = value\n$value\nitems[key] = value", name=name, value=_in_loop(value))
 
 
 def enum(written: Type, read: Type) -> Source:

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from messaging.admin.matching import Field, Match, has_any, text_of
@@ -30,7 +31,17 @@ class Filter:
             raise CommandError("--exact-key is empty: give a key, or leave the option out to select all keys")
         queues.refuse_backward(self.offset)
 
-    def match(self, dead_letter: Mapping[str, Any]) -> bool:
+    @cached_property
+    def parts(self) -> set[str]:
+        """The parts of a dead letter that it looks at."""
+        is_used = {"key": any(self.keys), "headers": any(self.errors)}
+        return {part for part, used in is_used.items() if used} | self._exact.parts
+
+    @cached_property
+    def _exact(self) -> Match:
+        return Match(keys=self.exact_keys, fields=self.fields)
+
+    def __call__(self, dead_letter: Mapping[str, Any]) -> bool:
         """Checks a decoded dead letter. It must contain one of the `errors`, and one of the `keys`."""
         errors = (
             header for header in dead_letter.get("headers", ()) if header["name"] == "dlq.error.message"
@@ -38,5 +49,5 @@ class Filter:
         return (
             (not any(self.errors) or any(has_any(text_of(error, "value"), self.errors) for error in errors))
             and (not any(self.keys) or has_any(text_of(dead_letter, "key"), self.keys))
-            and Match(keys=self.exact_keys, fields=self.fields)(dead_letter)
+            and self._exact(dead_letter)
         )

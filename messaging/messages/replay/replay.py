@@ -7,6 +7,7 @@ import logging
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Set as AbstractSet
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from itertools import chain, islice
@@ -20,7 +21,7 @@ from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Record
-from messaging.admin.record import document, json_line, name_of
+from messaging.admin.record import json_line, name_of, parts_of
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import ReadError
 from messaging.conventions.naming import REPLAY_PREFIX, REPLAYS_TOPIC
@@ -152,7 +153,7 @@ class Replay:
             self.dismissed[record.topic].add(record.partition, record.offset)
         is_chosen = fate in (Fate.REPLAYED, Fate.DISMISSED)
         if (any(self._filter.keys) or "*" in "".join(self._filter.exact_keys)) and is_chosen:
-            decoded = self._decode(record)
+            decoded = self._decode(record, {"key"})
             self.keys[json_line(name_of(decoded.get("key", decoded.get("keyBase64"))))] += 1
         group = (messages.group_of(record, self._targets) or "all") if fate is Fate.REPLAYED else ""
         return ReplayOutcome(
@@ -198,18 +199,18 @@ class Replay:
         for record, is_done in queues.everything(self._cluster, self._stream.name):
             yield record, is_done or (record.topic in chosen_queues and self._is_chosen(record))
 
-    def _decode(self, record: Record) -> Mapping[str, Any]:
+    def _decode(self, record: Record, parts: AbstractSet[str]) -> Mapping[str, Any]:
         if not messages.is_payload(record):
-            return document(record, self._codec)
+            return parts_of(record, self._codec, parts)
         # A payload has no schema, whatever it begins with. Its key may have one.
-        with_key = document(replace(record, value=None), self._codec)
-        key = {name: part for name, part in with_key.items() if name.startswith("key")}
-        return document(record, None) | key
+        key = parts_of(replace(record, value=None), self._codec, parts & {"key"})
+        return parts_of(record, None, parts - {"key"}) | key
 
     def _is_chosen(self, record: Record) -> bool:
         has_range = self._dismisses or self._filter.offset or self._filter.partitions
         is_outside = has_range and record.offset not in self._ranges.get((record.topic, record.partition), ())
-        return not is_outside and self._filter.match(self._decode(record))
+        parts = self._filter.parts
+        return not is_outside and (not parts or self._filter(self._decode(record, parts)))
 
     def _decide(
         self, record: Record, payloads: Payloads, compacted: CompactedStream | None, copies: Copies

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from messaging.admin import record
 from messaging.admin.model import Record
 from messaging.errors import MessagingError
+from messaging.languages.avro.scalars import varint
 from messaging.registry.wire import Schema, WireError
 from tests.unit.admin.avro_messages import messages
 from tests.unit.admin.known import Known
@@ -48,6 +49,60 @@ def test_avro_record_round_trips_through_a_strict_json_parser_that_rounds(messag
         return
 
     assert through_json(data, Known(schema), parse_int=rounded, parse_constant=refused_constant) == data
+
+
+@pytest.mark.parametrize(
+    ("type_", "content"),
+    [
+        ("int", b"\x82\0"),
+        ("int", varint(2**31)),
+        ("long", varint(2**53 + 1)),
+        ("long", varint(-(2**53) - 1)),
+        ("boolean", b"\2"),
+        ("double", b"\1\0\0\0\0\0\xf8\x7f"),
+        ("float", b"\1\0\xc0\x7f"),
+        ("string", b"\x82\0a"),
+        ("bytes", b"\x80\0"),
+        ({"type": "enum", "name": "E", "symbols": ["A"]}, b"\x80\0"),
+        (["null", "int"], b"\x82\0\2"),
+        (["string", "bytes"], b"\2\2a"),
+        ({"type": "array", "items": "int"}, b"\2\2\2\4\0"),
+        ({"type": "array", "items": "int"}, b"\1\2\2\0"),
+        ({"type": "array", "items": "int"}, b"\2\2\x80\0"),
+        ({"type": "array", "items": "boolean"}, b"\2\2\0"),
+        ({"type": "map", "values": "int"}, b"\4\2a\2\2a\4\0"),
+        ({"type": "map", "values": "int"}, b"\2\x82\0a\2\0"),
+        ({"type": "bytes", "logicalType": "decimal", "precision": 4, "scale": 2}, b"\4\0\1"),
+    ],
+)
+def test_value_that_would_give_other_bytes_has_its_bytes_too(type_, content):
+    codec = Known(Schema(1, json.dumps(numbered([(0, type_)]))))
+    message = Record(topic="t", partition=0, offset=0, value=b"\0\0\0\0\1" + content)
+
+    assert record.document(message, codec).keys() >= {"value", "valueBase64"}
+    assert "valueBase64" not in record.document(message, codec, is_exact=False)
+
+
+@settings(max_examples=150, deadline=None, database=None)
+@given(messages(), st.data())
+def test_changed_avro_record_round_trips_too(message, draws):
+    text, data = message
+    try:
+        schema = Schema(1, text)
+    except WireError:
+        return
+    at = draws.draw(st.integers(5, len(data)))
+    padded = [bytes([byte | 128, 0]) for byte in data[at : at + 1]]
+    data = data[:at] + draws.draw(st.sampled_from([*padded, b"\1", b"\2", b"\xff"])) + data[at + 1 :]
+
+    assert through_json(data, Known(schema), parse_int=rounded, parse_constant=refused_constant) == data
+
+
+def test_value_of_a_recursive_schema_that_is_too_deep_to_be_read_again_is_shown_as_bytes():
+    codec = Known(Schema(1, json.dumps(numbered([(0, {"type": "array", "items": "R"})]))))
+    message = Record(topic="t", partition=0, offset=0, value=b"\0\0\0\0\1" + b"\2" * 260 + b"\0" * 261)
+
+    assert record.document(message, codec, is_exact=False)["valueProblem"] == "it is nested too deeply"
 
 
 json_texts = st.recursive(

@@ -28,7 +28,7 @@ def dlq(monkeypatch):
     for offset in range(10):
         done.mark(offset, done=offset == 4)
 
-    def scan(_client, begin, end):
+    def scan(_client, begin, end, **_):
         offsets = range(begin[PARTITION], end[PARTITION])
         return (Record(topic=QUEUE, partition=0, offset=offset, value=b"x") for offset in offsets)
 

@@ -45,8 +45,10 @@ def test_avro_without_a_schema_id_is_unreadable_with_advice(registry):
 def test_consume_remarks_once_on_a_streams_values_without_a_schema_id(registry, capsys, topic, remarks):
     values = [b"\0\0\0\0\1\x02", None, b"\x02", b"\xfe\x01", b"\x04"]
     documents = [consumed(registry, value, topic=topic) for value in values]
+    codec = TopicCodec(registry)
+    printer = messages.MessagePrinter(codec)
 
-    assert list(messages._noting_missing_id(iter(documents[:2]), TopicCodec(registry))) == documents[:2]
+    assert list(messages._noting_missing_id(iter(documents[:2]), codec, printer)) == documents[:2]
     assert not capsys.readouterr().err
-    assert list(messages._noting_missing_id(iter(documents), TopicCodec(registry))) == documents
+    assert list(messages._noting_missing_id(iter(documents), codec, printer)) == documents
     assert capsys.readouterr().err.count("without a schema id") == remarks

@@ -10,7 +10,8 @@ from messaging.admin import messages as pages
 from messaging.admin.codec import TopicCodec
 from messaging.admin.search import Texts
 from messaging.admin.timed_reads import Deadline
-from messaging.cli import messages
+from messaging.cli import output
+from messaging.cli.message_printer import MessagePrinter
 from messaging.errors import MessagingError
 from messaging.messages.produce.records import Outgoing
 from tests.fakes.kafka_reader import FakeKafka
@@ -195,12 +196,12 @@ def test_subjects_of_other_topics_do_not_stop_plain_text(registry, caplog):
     assert not caplog.records
 
 
-def test_consume_says_once_why_values_are_base64(registry, capsys):
+def test_consume_says_once_why_values_are_base64(registry, capsys, monkeypatch):
     value = registry.add("t-value", PROTO, "PROTOBUF") + b"\0\x08"
-    explained = set()
+    values = (value, value, b"\0\0\0\0\x09x", b"\xff", b"text")
+    monkeypatch.setattr(output.options, "output", output.Form.TABLE)
 
-    for data in (value, value, b"\0\0\0\0\x09x", b"\xff", b"text"):
-        messages._explain_bytes(consumed(registry, data), TopicCodec(registry), explained)
+    MessagePrinter(TopicCodec(registry)).print(consumed(registry, data) for data in values)
 
     reasons = capsys.readouterr().err.splitlines()
     assert len(reasons) == 3

@@ -88,9 +88,9 @@ def test_size_limit_is_raised_only_if_the_compressed_message_exceeds_it(value, m
 def test_key_selects_by_a_part_and_exact_key_by_the_whole():
     keys = ["s1", {"sensor_id": "s1"}, "s10", {"sensor_id": "s10"}, None]
 
-    assert [key for key in keys if Filter(keys=["s1"]).match({"key": key})] == keys[:4]
-    assert [key for key in keys if Filter(exact_keys=["s1"]).match({"key": key})] == keys[:2]
-    assert [key for key in "abc" if Filter(keys=["a", "c", ""]).match({"key": key})] == ["a", "c"]
+    assert [key for key in keys if Filter(keys=["s1"])({"key": key})] == keys[:4]
+    assert [key for key in keys if Filter(exact_keys=["s1"])({"key": key})] == keys[:2]
+    assert [key for key in "abc" if Filter(keys=["a", "c", ""])({"key": key})] == ["a", "c"]
 
 
 def test_an_empty_exact_key_is_refused_instead_of_selecting_everything():
