@@ -10,7 +10,6 @@ import typer
 from messaging.cli import context, output
 from messaging.cli.command_groups import verbs
 from messaging.errors import CommandError
-from messaging.operations.ci import drift_check, pull_request
 from messaging.operations.ci.job import Report
 
 app = verbs("ci", "Check a pull request, or a stack's drift, in any CI system.")
@@ -31,6 +30,8 @@ def preview(
     Compares with the state in SHARED_BACKEND, opened with SHARED_PASSPHRASE, or else with the plan of BASE.
     Exits with 0 if the change can be deployed, and with 1 if not.
     """
+    from messaging.operations.ci import pull_request  # loaded late: help does not need it
+
     _deliver(lambda: pull_request.check(project.resolve(), context.target(ctx).stack, base), report)
 
 
@@ -40,6 +41,8 @@ def drift(ctx: typer.Context, report: File = None, project: Project = Path()) ->
 
     Exits with 0 if they agree, 7 if something drifted, and 1 if that is unknown.
     """
+    from messaging.operations.ci import drift_check  # loaded late: help does not need it
+
     _deliver(lambda: drift_check.check(project.resolve(), context.target(ctx).stack), report)
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Annotated, Any, ClassVar
 
 import typer
-from typer.core import TyperGroup, TyperOption
+from typer.core import TyperCommand, TyperGroup, TyperOption
 
 from messaging.cli import context, repeats
 from messaging.cli.output import Form, options
@@ -123,6 +123,15 @@ class Commands(TyperGroup):
         names: dict[str, Any] = dict.fromkeys(self.modules)  # for help and suggestions
         self.commands.update(names)
         self.params += _before_command
+        self._is_listing = False
+
+    def format_help(self, ctx: Any, formatter: Any) -> None:
+        """Print the help page without loading the commands that it lists."""
+        self._is_listing = True
+        try:
+            super().format_help(ctx, formatter)
+        finally:
+            self._is_listing = False
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Check the group's own options for repeats."""
@@ -147,6 +156,10 @@ class Commands(TyperGroup):
         """Return a command by its name or an alias."""
         command: Any
         if cmd_name in self.modules:
+            if self._is_listing:
+                from messaging.cli import summaries  # loaded late: only help needs it
+
+                return TyperCommand(cmd_name, help=summaries.of_module(self.modules[cmd_name])[cmd_name])
             module = import_module(f"messaging.cli.{self.modules[cmd_name]}")
             command = typer.main.get_command(module.app)
             if command.name != cmd_name and isinstance(command, TyperGroup):

@@ -15,11 +15,11 @@ import typer
 
 from messaging.errors import CommandError, MessagingError
 from messaging.stack import Stack
-from messaging.stack.connection import ClusterAccess, ClusterConnection
 from messaging.stack.state_file import find_project
 
 if TYPE_CHECKING:
     from messaging.operations.catalogue_contents import Contents
+    from messaging.stack.connection import ClusterAccess, ClusterConnection
     from messaging.stack.recovery import Recovery
 
 
@@ -115,6 +115,8 @@ def stack(ctx: typer.Context) -> Stack:
 
 def platform(ctx: typer.Context) -> ClusterAccess:
     """Return the addresses and logins of the command's cluster, without connecting."""
+    from messaging.stack.connection import ClusterAccess  # loaded late: help needs no Kafka client
+
     settings = target(ctx).settings()
     return ClusterAccess.of_settings(settings) if settings else stack(ctx).platform
 

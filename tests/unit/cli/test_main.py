@@ -9,6 +9,7 @@ from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
+import typer
 from typer.testing import CliRunner
 
 from messaging.cli import main
@@ -206,6 +207,19 @@ def test_help_shows_no_value_after_a_flag(words):
 
     assert "--quiet" in shown
     assert "bool" not in shown
+
+
+@pytest.mark.parametrize("words", [[], ["topic"], ["backup"]])
+def test_help_lists_each_command_with_the_first_paragraph_of_its_own_help(words):
+    group = typer.main.get_command(main.app)
+    for word in words:
+        group = group.get_command(None, word)
+
+    shown = " ".join(CliRunner().invoke(main.app, [*words, "--help"]).output.replace("│", " ").split())
+
+    for name in group.list_commands(None):
+        summary = group.get_command(None, name).help.partition("\n\n")[0]
+        assert " ".join([name, *summary.split()]) in shown
 
 
 def test_help_names_the_values_of_options_as_the_manual_does():
