@@ -29,8 +29,9 @@ def exact_number(text: str) -> float | LongNumber:
     number = float(text)
     if (len(text) <= _SAFE_DIGITS and "e" not in text and "E" not in text) or math.isinf(number):
         return number
+    shortest = repr(number)
     try:
-        return number if Decimal(repr(number)) == Decimal(text) else LongNumber(text)
+        return number if shortest == text or Decimal(shortest) == Decimal(text) else LongNumber(text)
     except InvalidOperation:
         raise ValueError("the exponent of a number is too large") from None
 

@@ -2,9 +2,8 @@
 
 import sys
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sized
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -138,10 +137,11 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
     failures: list[KafkaError | KafkaException | MessagingError] = []
     sent = waiting = 0
 
-    def delivered(size: int, error: KafkaError | None, _: object) -> None:
+    def delivered(error: KafkaError | None, message: Sized) -> None:
         nonlocal waiting
-        waiting -= size
-        failures.extend([error] if error else ())
+        waiting -= len(message)
+        if error:
+            failures.append(error)
 
     with _reporting_fatal_errors(topic):
         try:
@@ -150,10 +150,9 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
                     producer.poll(0.1)
                 if failures:
                     break
-                size = len(message["value"] or b"")
-                producer.produce(topic, on_delivery=partial(delivered, size), **message)
+                producer.produce(topic, on_delivery=delivered, **message)
                 sent += 1
-                waiting += size
+                waiting += len(message["value"] or b"")
                 producer.poll(0)
         except (KafkaException, MessagingError) as error:
             failures.append(error)

@@ -30,6 +30,17 @@ def test_invalid_bytes_are_refused_in_each_encoding(content):
         read(content)
 
 
+@pytest.mark.parametrize("kept_bytes", [1, 5000, 2**30])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_a_large_file_gives_each_line_once_however_much_of_it_waits_in_memory(
+    monkeypatch, kept_bytes, encoding
+):
+    monkeypatch.setattr(input_lines, "KEPT_BYTES", kept_bytes)
+    lines = [f"{number}{'ü' * size}" for number, size in enumerate([100_000, *range(500), 200_000, 1])]
+
+    assert read("\r\n\n".join(lines).encode(encoding)) == lines
+
+
 def test_raw_lines_are_bytes_as_they_are():
     lines = [b"\xff\xfe\0", b"\xef\xbb\xbf", b"\x0b", b" "]
 
