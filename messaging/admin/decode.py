@@ -7,6 +7,7 @@ import codecs
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import Any, NamedTuple
 
 from messaging.admin.codec import readable
@@ -102,7 +103,12 @@ def contains_text(
         text = content.value if isinstance(content.value, str) else json_line(content.value)
     except RecursionError:
         return query.encode(errors="replace") in data
-    return query in text or _SPACE_IN_JSON.sub("", query) in text
+    return query in text or _without_spaces(query) in text
+
+
+@lru_cache(16)
+def _without_spaces(query: str) -> str:
+    return _SPACE_IN_JSON.sub("", query)
 
 
 def has_fields(

@@ -1,6 +1,6 @@
 """Plain values that commands and pages show: settings, offsets and records."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from messaging.kafka.model import Group, PartitionId
 
@@ -48,6 +48,13 @@ class Record:
     key: bytes | None = None
     value: bytes | None = None
     headers: tuple[tuple[str, bytes | None], ...] = ()
+    _by_name: dict[str, bytes | None] | None = field(default=None, init=False, repr=False, compare=False)
+
+    def header(self, name: str) -> bytes | None:
+        """Return the value of the last header with this name."""
+        if self._by_name is None:
+            self._by_name = dict(self.headers)
+        return self._by_name.get(name)
 
 
 Described = tuple[list[Group], list[str]]

@@ -25,12 +25,15 @@ class Texts:
 
     def are_in(self, record: Record, schemas: TopicSchemas, problems: set[str]) -> bool:
         """Whether a record contains all texts; `problems` gets the reason if it could not be decoded."""
-        headers = (f"{name}={(value or b'').decode(errors='replace')}" for name, value in record.headers)
         return (
             (not self.key or contains_text(record.key, self.key, schemas.of_key(record), problems))
             and (not self.value or contains_text(record.value, self.value, schemas.of_values, problems))
-            and (not self.header or any(self.header in header for header in headers))
+            and (not self.header or any(self.header in header for header in _headers(record)))
         )
+
+
+def _headers(record: Record) -> list[str]:
+    return [f"{name}={(value or b'').decode(errors='replace')}" for name, value in record.headers]
 
 
 class Search:

@@ -63,7 +63,7 @@ class NewestRecords:
             # Kafka removes a tombstone after some time, and the dead letter would bring the key back.
             return Fate.REPLAYED if dead_letter.value is None else Fate.DELETED
         # Offsets alone do not identify the original: a restore changes them.
-        is_at_source = messages.header(dead_letter, "dlq.source.offset") == b"%d" % newest.offset
+        is_at_source = dead_letter.header("dlq.source.offset") == b"%d" % newest.offset
         if newest.value != own.value or not (newest.headers == own.headers or is_at_source):
             return Fate.OUTDATED
         if newest.replays > own.replays:
@@ -166,12 +166,8 @@ class CompactedStream:
 
 def _is_for_one_group(record: Record) -> bool:
     """Return whether the clients of all groups but one skip a record."""
-    is_here = messages.header(record, "dlq.source.topic") in (None, record.topic.encode())
-    return (
-        is_here
-        and bool(messages.header(record, "dlq.group"))
-        and not messages.header(record, "dlq.error.class")
-    )
+    is_here = record.header("dlq.source.topic") in (None, record.topic.encode())
+    return is_here and bool(record.header("dlq.group")) and not record.header("dlq.error.class")
 
 
 def _version(record: Record) -> _Version:
@@ -190,9 +186,9 @@ def _version(record: Record) -> _Version:
 
 
 def _arrival(record: Record) -> tuple[float, float]:
-    arrived = messages.header(record, messages.ARRIVAL_HEADER) or b""
-    sequence = messages.header(record, messages.SEQUENCE_HEADER)
-    order = sequence or messages.header(record, messages.OFFSET_HEADER) or b""
+    arrived = record.header(messages.ARRIVAL_HEADER) or b""
+    sequence = record.header(messages.SEQUENCE_HEADER)
+    order = sequence or record.header(messages.OFFSET_HEADER) or b""
     if arrived.isdigit() and order.isdigit():
         return float(arrived), float(order)
     return record.timestamp or 0, math.inf

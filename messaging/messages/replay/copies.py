@@ -6,13 +6,14 @@ written copies of those that it failed on: with their source, its own group and 
 
 import hashlib
 from collections.abc import Callable, Collection, Iterable
-from typing import NamedTuple
+from functools import lru_cache
+from typing import Final, NamedTuple
 
 from messaging.admin.dead_letters import number, stream_of
 from messaging.admin.model import Record
-from messaging.messages.replay.messages import Fate, header
+from messaging.messages.replay.messages import Fate
 
-_ANY_GROUP = None
+_ANY_GROUP: Final = None
 
 
 class Readers(NamedTuple):
@@ -39,6 +40,9 @@ class Copies:
         self._everything = everything
         self._replayed: set[bytes] = set()
         self._firsts: dict[bytes, _First] = {}
+        self._last: Record | None = None
+        self._original = b""
+        """The digest for the dead letter `_last`, which is needed several times in a row."""
 
     def prepare(self, waiting: Iterable[Record]) -> None:
         """Read all queues, but only if one of these dead letters may come from a consumer of a queue."""
@@ -46,60 +50,71 @@ class Copies:
             return
         for letter, is_served in self._everything():
             own = _First(_attempts(letter), is_left=not is_served)
-            for name in (_name(letter, _group(letter)), _name(letter, _ANY_GROUP)):
+            for name in (self._name(letter, _group(letter)), self._name(letter, _ANY_GROUP)):
                 self._firsts[name] = min(self._firsts.get(name, own), own)
 
     def fate(self, letter: Record) -> Fate | None:
         """Return the fate of a copy; None for a dead letter that has to be replayed itself."""
-        group = self._group_in_stream(letter)
-        name = _name(letter, group)
-        if name in self._replayed or _name(letter, _ANY_GROUP) in self._replayed:
+        name = self._name(letter, self._group_in_stream(letter))
+        if name in self._replayed or self._name(letter, _ANY_GROUP) in self._replayed:
             return Fate.COPY
-        first = self._firsts.get(name) if self._may_be_copy(letter) else None
-        if first is None or first.attempts >= _attempts(letter):
+        first = self._firsts.get(name)
+        if first is None or not self._may_be_copy(letter) or first.attempts >= _attempts(letter):
             return None
         return Fate.COPY_OF_UNCHOSEN if first.is_left else Fate.COPY
 
     def note_replayed(self, letter: Record, *, is_for_all: bool = False) -> None:
         """Make later dead letters of the same original count as copies: of its group, or of any."""
-        self._replayed.add(_name(letter, _ANY_GROUP if is_for_all else self._group_in_stream(letter)))
+        self._replayed.add(self._name(letter, _ANY_GROUP if is_for_all else self._group_in_stream(letter)))
+
+    def _name(self, letter: Record, group: str | None) -> bytes:
+        """The name of a dead letter's original for a group."""
+        if letter is not self._last:
+            self._last = letter
+            self._original = _original(letter)
+        return self._original if group is _ANY_GROUP else b"%b/%b" % (self._original, group.encode())
 
     def _group_in_stream(self, letter: Record) -> str | None:
         """The group that may have failed on the original; any group if the writer has read a queue."""
         group = _group(letter)
         reads_only_queues = group in self._readers.of_queues and group not in self._readers.of_stream
-        return _ANY_GROUP if reads_only_queues or _names_queue_as_source(letter) else group
+        return _ANY_GROUP if reads_only_queues or _is_queue(letter.header("dlq.source.topic")) else group
 
     def _may_be_copy(self, letter: Record) -> bool:
         group = _group(letter)
         may_read_queues = group in self._readers.of_queues or group not in self._readers.of_stream
-        return _names_queue_as_source(letter) or (may_read_queues and _attempts(letter) > 1)
+        return _is_queue(letter.header("dlq.source.topic")) or (may_read_queues and _attempts(letter) > 1)
 
 
-def _name(letter: Record, group: str | None) -> bytes:
-    """A digest of the original and a group. The content counts, because a restored stream reuses offsets.
+def _original(letter: Record) -> bytes:
+    """A digest of a dead letter's original. The content counts, because a restored stream reuses offsets.
 
     A rejected MQTT payload has no source. Its copies name the dead letter itself.
     """
-    place = {
-        "topic": letter.topic,
-        "partition": letter.partition,
-        "offset": letter.offset,
-        "timestamp": letter.timestamp,
-    }
-    source = [header(letter, f"dlq.source.{name}") or str(own).encode() for name, own in place.items()]
-    digest = hashlib.blake2b(repr((source, group, letter.key)).encode(), digest_size=16)
+    source = (
+        letter.header("dlq.source.topic") or letter.topic.encode(),
+        letter.header("dlq.source.partition") or str(letter.partition).encode(),
+        letter.header("dlq.source.offset") or str(letter.offset).encode(),
+        letter.header("dlq.source.timestamp") or str(letter.timestamp).encode(),
+    )
+    digest = hashlib.blake2b(repr((source, letter.key)).encode(), digest_size=16)
     digest.update(letter.value or b"")
     return digest.digest()
 
 
 def _group(letter: Record) -> str:
-    return (header(letter, "dlq.group") or b"").decode(errors="replace")
+    return (letter.header("dlq.group") or b"").decode(errors="replace")
 
 
 def _attempts(letter: Record) -> int:
-    return number((header(letter, "dlq.attempt") or b"").decode(errors="replace")) or 0
+    return _number(letter.header("dlq.attempt"))
 
 
-def _names_queue_as_source(letter: Record) -> bool:
-    return stream_of((header(letter, "dlq.source.topic") or b"").decode(errors="replace")) is not None
+@lru_cache(256)
+def _number(header: bytes | None) -> int:
+    return number((header or b"").decode(errors="replace")) or 0
+
+
+@lru_cache(256)
+def _is_queue(topic: bytes | None) -> bool:
+    return stream_of((topic or b"").decode(errors="replace")) is not None

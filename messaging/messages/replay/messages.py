@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from enum import Enum
+from itertools import chain
 from typing import Any, NamedTuple
 
 import cramjam
@@ -58,23 +59,18 @@ class Decision(NamedTuple):
 
 def is_payload(record: Record) -> bool:
     """Return whether a dead letter is an MQTT payload that the bridge has rejected."""
-    return header(record, MQTT_TOPIC_HEADER) is not None
-
-
-def header(record: Record, name: str) -> bytes | None:
-    """Return the value of the last header with this name."""
-    return dict(record.headers).get(name)
+    return record.header(MQTT_TOPIC_HEADER) is not None
 
 
 def replays(record: Record) -> int:
     """Return how often a message was replayed."""
-    count = header(record, COUNT_HEADER) or b""
+    count = record.header(COUNT_HEADER) or b""
     return int(count) if count.isdigit() else 0
 
 
 def group_of(record: Record, readers: Collection[str]) -> str:
     """Return the consumer group that failed on a message, if it still reads the stream."""
-    group = (header(record, "dlq.group") or b"").decode(errors="replace")
+    group = (record.header("dlq.group") or b"").decode(errors="replace")
     return group if group in readers else ""
 
 
@@ -84,7 +80,7 @@ def message(record: Record, partitions: int, readers: Collection[str] = ()) -> d
     kept = [
         (name, value) for name, value in record.headers if name in target or not name.startswith(OWN_HEADERS)
     ]
-    source = header(record, "dlq.source.partition") or b""
+    source = record.header("dlq.source.partition") or b""
     number = int(source) if source.isdigit() else partitions
     return {
         "key": record.key,
@@ -100,8 +96,8 @@ def needed_limit(message: Mapping[str, Any], limit: int) -> int:
     A replayed message has one header more than the original, and may be compressed differently.
     """
     headers = message["headers"]
-    parts = [message["key"], message["value"], *(part for pair in headers for part in pair)]
-    content = b"".join(part.encode() if isinstance(part, str) else part or b"" for part in parts)
+    parts = [message["key"], message["value"], *chain.from_iterable(headers)]
+    content = b"".join([part.encode() if isinstance(part, str) else part or b"" for part in parts])
     frame = _FRAME + _HEADER_FRAME * len(headers)
     if len(content) + frame <= limit:
         return limit

@@ -91,7 +91,7 @@ class Payloads:
         ]
         if any(messages.needed_limit(message, self._limit) > self._limit for message in converted):
             return self._misfit(dead_letter, f"{self._stream} takes at most {self._limit} bytes")
-        sequence = messages.header(dead_letter, rejected.SEQUENCE_HEADER)
+        sequence = dead_letter.header(rejected.SEQUENCE_HEADER)
         replay_headers = (
             *([(messages.SEQUENCE_HEADER, sequence)] if sequence else ()),
             (messages.ARRIVAL_HEADER, b"%d" % arrived_ms),

@@ -97,6 +97,7 @@ class Replay:
         self._stack = stack
         self._limit = 0
         self._afterwards = ExitStack()
+        self._counts_keys = any(filter_.keys) or "*" in "".join(filter_.exact_keys)
         self.keys: Counter[str] = Counter()
         """The keys that `plan` or `run` has chosen to replay, as JSON, if the filter has a part of a key."""
         self.dismissed: defaultdict[str, OffsetRanges] = defaultdict(OffsetRanges)
@@ -151,8 +152,7 @@ class Replay:
         record, fate, _ = decision
         if fate is Fate.DISMISSED:
             self.dismissed[record.topic].add(record.partition, record.offset)
-        is_chosen = fate in (Fate.REPLAYED, Fate.DISMISSED)
-        if (any(self._filter.keys) or "*" in "".join(self._filter.exact_keys)) and is_chosen:
+        if self._counts_keys and fate in (Fate.REPLAYED, Fate.DISMISSED):
             decoded = self._decode(record, {"key"})
             self.keys[json_line(name_of(decoded.get("key", decoded.get("keyBase64"))))] += 1
         group = (messages.group_of(record, self._targets) or "all") if fate is Fate.REPLAYED else ""
@@ -260,7 +260,8 @@ class Replay:
                 for decision in _batch(chain(first, waiting)):
                     batch.append(decision)
                     if decision.fate is Fate.REPLAYED:
-                        time.sleep(max(0.0, began + sent / rate - time.monotonic()) if rate else 0)
+                        if rate:
+                            time.sleep(max(0.0, began + sent / rate - time.monotonic()))
                         for message in decision.messages:
                             self._write(producer, message)
                         sent += 1
@@ -343,7 +344,7 @@ def _batch(decisions: Iterable[Decision]) -> Iterator[Decision]:
     for decision in decisions:
         yield decision
         count += len(decision.messages)
-        written = sum(len(message["value"] or b"") for message in decision.messages)
+        written = sum([len(message["value"] or b"") for message in decision.messages])
         size += max(written, len(decision.record.value or b""))
         if count >= BATCH or size >= BATCH_BYTES or time.monotonic() - began > 1:
             return
