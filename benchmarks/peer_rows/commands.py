@@ -169,7 +169,7 @@ def _found_by_console(bench: Bench, topic: str, by: str) -> int:
             ports = (re.search(r"listening on port (\d+)", line) for line in console.stdout or ())
             port = next(filter(None, ports))[1]
             address = f"http://localhost:{port}/api/clusters/default/topics/{topic}/messages"
-            query = {by: _FILTERS[by], "limit": "500", "rest": ""}
+            query: dict[str, str | None] = {by: _FILTERS[by], "limit": "500", "rest": ""}
             hits = 0
             while query["rest"] is not None:
                 page = requests.get(address, query, timeout=30).json()["messages"]
