@@ -187,8 +187,10 @@ def test_a_busy_key_that_waits_pauses_its_partition_and_lets_it_go_on(start, sen
 
     send_keys(["busy"] * count)
     consumer, _ = start(handle, concurrency=8)
-    wait_for(lambda: any(partition.paused for partition in consumer._partitions.values()), "the pause")
-    assert not any(partition.holds(1.2) for partition in consumer._partitions.values())
+    wait_for(
+        lambda: any(partition.paused for partition in consumer._reader._partitions.values()), "the pause"
+    )
+    assert not any(partition.holds(1.2) for partition in consumer._reader._partitions.values())
     wait_for(lambda: "no message" in consumer.health(stalled_after=0.3).reason, "a standstill")
 
     is_up.set()

@@ -66,7 +66,7 @@ def test_run_raises_if_another_member_has_the_same_group_instance_id(make_consum
 
 def test_run_names_group_and_user_if_group_authorization_fails(make_consumer, broker, topic):
     consumer = make_consumer(print)
-    consumer._kafka["sasl.username"] = "alerting"  # this broker has no logins
+    consumer._reader._kafka["sasl.username"] = "alerting"  # this broker has no logins
     broker.refuse(JOIN_GROUP, GROUP_REFUSED)
 
     with pytest.raises(SettingsError) as refused:
@@ -220,7 +220,9 @@ def test_run_async_ends_at_a_sigterm_that_reaches_another_thread(make_consumer):
     consumer = make_consumer(lambda _: None)
 
     def signal_when_the_loop_is_idle():
-        wait_for(lambda: consumer._partitions and signals.main_thread_is_in("select"), "an idle event loop")
+        wait_for(
+            lambda: consumer._reader._partitions and signals.main_thread_is_in("select"), "an idle event loop"
+        )
         signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
 
     threading.Thread(target=signal_when_the_loop_is_idle).start()
@@ -242,7 +244,7 @@ def test_closing_the_event_loop_redelivers_the_current_message_without_a_dead_le
             await asyncio.sleep(60)
 
         consumer = make_consumer(handle)
-        consumer._rules = replace(consumer._rules, watch=events.append)
+        consumer._reader._rules = replace(consumer._reader._rules, watch=events.append)
         running = asyncio.create_task(consumer.run_async())
         await begun.wait()
         return running
