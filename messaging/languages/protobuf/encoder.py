@@ -141,7 +141,9 @@ class Encoder:
             if len(oneof.fields) > 1:
                 names = frozenset(field.name for field in oneof.fields)
                 has_rivals = Source(
-                    "$others or len(value.keys() & $names) > 1", others=has_rivals, names=names
+                    "$others or len(value) > 1 and len(value.keys() & $names) > 1",
+                    others=has_rivals,
+                    names=names,
                 )
         return Source(
             _FIELDS,
@@ -177,10 +179,9 @@ class Encoder:
             loop: Source = Lines([_DESCENT, Source(_LOOP, item=item)])
         else:
             loop = Source(_LOOP, item=self._single(field, on_faults))
-        is_packed = field.is_packed and not held
-        return Source(
-            _LIST, refusal=misfit, loop=_framed(field, loop, Source("start")) if is_packed else loop
-        )
+        if field.is_packed and not held:
+            loop = _framed(field, first_of(scalars.packed_cases(field), loop), Source("start"))
+        return Source(_LIST, refusal=misfit, loop=loop)
 
     def _map(self, field: Any) -> Source:
         keys, values = field.message_type.fields

@@ -9,7 +9,7 @@ from ctypes import c_float
 from decimal import Decimal
 from enum import Enum
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import Any, LiteralString, NamedTuple
 
 from google.protobuf.descriptor import FieldDescriptor as Field
 
@@ -36,6 +36,38 @@ _EXPECTED = {
     Field.CPPTYPE_UINT32: "a whole number of 32 bits, from 0",
     Field.CPPTYPE_UINT64: "a whole number of 64 bits, from 0",
 }
+_IN_RANGE: dict[str, LiteralString] = {
+    "d": "type(part) is float",
+    "f": "type(part) is float and -1e38 < part < 1e38",
+    **dict.fromkeys(("i", "I"), "type(part) is int and 0 <= part < 2**31"),
+    **dict.fromkeys(("q", "Q"), "type(part) is int and 0 <= part < 2**63"),
+}
+_SMALL_NUMBER: tuple[LiteralString, LiteralString] = (
+    "type(part) is int and 0 <= part < 128",
+    "out += $small[part]",
+)
+_ANY_NUMBER: LiteralString = "out += $tag\nout += $varint(part)"
+_CASES: dict[int, list[tuple[LiteralString, LiteralString]]] = {
+    Field.TYPE_BOOL: [("type(part) is bool", "out += $small[part]")],
+    Field.TYPE_BYTES: [
+        ("type(part) is bytes and (size := len(part)) < 128", "out += $small[size]\nout += part")
+    ],
+    Field.TYPE_STRING: [
+        (
+            "type(part) is str and part.isascii() and (size := len(part)) < 128",
+            "out += $small[size]\nout += part.encode()",
+        )
+    ],
+    **{
+        kind: [_SMALL_NUMBER, ("type(part) is int and 0 < part < 2**31", _ANY_NUMBER)]
+        for kind in (Field.TYPE_INT32, Field.TYPE_UINT32)
+    },
+    **{
+        kind: [_SMALL_NUMBER, ("type(part) is int and 0 < part < 2**63", _ANY_NUMBER)]
+        for kind in (Field.TYPE_INT64, Field.TYPE_UINT64)
+    },
+}
+"""Conditions and statements."""
 
 
 class _Wire(NamedTuple):
@@ -46,6 +78,8 @@ class _Wire(NamedTuple):
     """Values of exactly this type need no conversion."""
     to_bytes: Callable[[Any], bytes]
     """Raises for a value out of range."""
+    layout: str = ""
+    """The code of `struct` for a type with a fixed size."""
 
 
 def wire_type_of(field: Any) -> int:
@@ -62,7 +96,7 @@ def tag_of(field: Any, wire_type: int | None = None) -> bytes:
 
 def encoder(field: Any, tag: bytes, *, omits_zero: bool, is_json: bool) -> Encode:
     """Encodes a scalar behind a tag. With `is_json`, bytes are base64 and numbers may be text."""
-    _, python_type, to_bytes = _WIRES[field.type]
+    _, python_type, to_bytes, _ = _WIRES[field.type]
     expected = _expected(field, is_json=is_json)
     omitted = to_bytes(python_type()) if omits_zero else None
     if field.enum_type and field.enum_type.is_closed:
@@ -100,34 +134,38 @@ def key_encoder(field: Any, *, is_json: bool) -> Encode:
 
 def common_cases(field: Any, tag: bytes, *, omits_zero: bool) -> list[Case]:
     """The values of `part` that need no call of their `encoder`. A case never refuses a value."""
-    if field.type in (Field.TYPE_DOUBLE, Field.TYPE_FLOAT):
-        is_double = field.type == Field.TYPE_DOUBLE
-        condition = Source(
-            "type(part) is float" if is_double else "type(part) is float and -1e38 < part < 1e38"
-        )
+    wire = _WIRES[field.type]
+    if wire.layout:
+        condition = Source(_IN_RANGE[wire.layout])
         if omits_zero:  # -0.0 is written, and a tiny number may become zero in 32 bits
             condition = Source("$condition and (part > 1e-44 or part < -1e-44)", condition=condition)
-        pack = struct.Struct(f"<{len(tag)}s{'d' if is_double else 'f'}").pack
+        pack = struct.Struct(f"<{len(tag)}s{wire.layout}").pack
         return [Case(condition, Source("out += $pack($tag, part)", pack=pack, tag=tag))]
     if field.enum_type:
-        to_bytes = _WIRES[field.type].to_bytes
         symbols = {
-            symbol.name: tag + to_bytes(symbol.number) if symbol.number or not omits_zero else b""
+            symbol.name: tag + wire.to_bytes(symbol.number) if symbol.number or not omits_zero else b""
             for symbol in field.enum_type.values
         }
         condition = Source("type(part) is str and part in $symbols", symbols=symbols)
         return [Case(condition, Source("out += $symbols[part]", symbols=symbols))]
     small = _with_one_byte(tag, omits_zero=omits_zero)
-    if field.type == Field.TYPE_STRING:
-        condition = Source("type(part) is str and part.isascii() and (size := len(part)) < 128")
-        return [Case(condition, Source("out += $small[size]\nout += part.encode()", small=small))]
-    if field.type == Field.TYPE_BOOL:
-        return [Case(Source("type(part) is bool"), Source("out += $small[part]", small=small))]
-    if field.type in (Field.TYPE_INT32, Field.TYPE_INT64, Field.TYPE_UINT32, Field.TYPE_UINT64):
-        return [
-            Case(Source("type(part) is int and 0 <= part < 128"), Source("out += $small[part]", small=small))
-        ]
-    return []
+    return [
+        Case(Source(condition), Source(statements, small=small, tag=tag, varint=varint))
+        for condition, statements in _CASES.get(field.type, ())
+    ]
+
+
+def packed_cases(field: Any) -> list[Case]:
+    """The same for all `items` of a packed field at once."""
+    if field.type not in (Field.TYPE_DOUBLE, Field.TYPE_FLOAT):
+        return []
+    condition = Source("len(items) > 4 and {*map(type, items)} == {float}")
+    if field.type == Field.TYPE_FLOAT:
+        condition = Source("$condition and sum(map(abs, items)) < 1e38", condition=condition)
+    layout = f"<%d{_WIRES[field.type].layout}"
+    return [
+        Case(condition, Source("out += $pack($layout % len(items), *items)", pack=struct.pack, layout=layout))
+    ]
 
 
 @lru_cache(1024)
@@ -221,8 +259,8 @@ def _varints(start: int, end: int, *, is_zigzag: bool = False) -> _Wire:
 
 
 def _fixed(python_type: type, layout: str) -> _Wire:
-    packing = struct.Struct(layout)
-    return _Wire({4: FIXED_32, 8: FIXED_64}[packing.size], python_type, packing.pack)
+    packing = struct.Struct(f"<{layout}")
+    return _Wire({4: FIXED_32, 8: FIXED_64}[packing.size], python_type, packing.pack, layout)
 
 
 def _text(text: str) -> bytes:
@@ -233,15 +271,15 @@ def _text(text: str) -> bytes:
 _WIRES = {
     Field.TYPE_BOOL: _Wire(VARINT, bool, varint),
     Field.TYPE_BYTES: _Wire(SIZED, bytes, lambda data: varint(len(data)) + data),
-    Field.TYPE_DOUBLE: _fixed(float, "<d"),
+    Field.TYPE_DOUBLE: _fixed(float, "d"),
     Field.TYPE_ENUM: _varints(-(2**31), 2**31),
-    Field.TYPE_FIXED32: _fixed(int, "<I"),
-    Field.TYPE_FIXED64: _fixed(int, "<Q"),
-    Field.TYPE_FLOAT: _fixed(float, "<f"),
+    Field.TYPE_FIXED32: _fixed(int, "I"),
+    Field.TYPE_FIXED64: _fixed(int, "Q"),
+    Field.TYPE_FLOAT: _fixed(float, "f"),
     Field.TYPE_INT32: _varints(-(2**31), 2**31),
     Field.TYPE_INT64: _varints(-(2**63), 2**63),
-    Field.TYPE_SFIXED32: _fixed(int, "<i"),
-    Field.TYPE_SFIXED64: _fixed(int, "<q"),
+    Field.TYPE_SFIXED32: _fixed(int, "i"),
+    Field.TYPE_SFIXED64: _fixed(int, "q"),
     Field.TYPE_SINT32: _varints(-(2**31), 2**31, is_zigzag=True),
     Field.TYPE_SINT64: _varints(-(2**63), 2**63, is_zigzag=True),
     Field.TYPE_STRING: _Wire(SIZED, str, _text),

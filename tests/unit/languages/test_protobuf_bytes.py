@@ -74,6 +74,16 @@ def test_each_type_in_each_kind_of_field_gets_the_librarys_bytes_and_is_read_bac
             assert {name: each for name, each in coder.read(data).items() if each is not None} == value
 
 
+def test_a_long_list_of_floats_is_checked_like_a_short_one():
+    coder = coder_of('syntax = "proto3"; message M { repeated float levels = 1; }')
+    levels = [0.5] * 40
+
+    assert payload(coder.write({"levels": levels})) == librarys_bytes(coder, {"levels": levels})
+    for misfit in (True, 1e39):
+        with pytest.raises(WireError, match=r"^levels\[40\] is"):
+            coder.write({"levels": [*levels, misfit]})
+
+
 def test_proto2_has_groups_declared_defaults_unpacked_lists_and_closed_enums():
     coder = coder_of("""message M {
       optional group Inner = 1 { optional int32 a = 1; } repeated group Item = 2 { optional int32 b = 1; }
