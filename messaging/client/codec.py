@@ -22,6 +22,9 @@ from messaging.registry import wire
 from messaging.registry.client import RegistryClient, RegistryError, UnreachableError
 from messaging.registry.versions import VisibleVersions
 
+type Read = Callable[[bytes, wire.Coder], Any]
+"""Decodes a message for a reader."""
+
 REPLICATION_SECONDS = 2.0
 """How long to wait for a missing schema, in seconds: registries with several nodes replicate late."""
 ABSENCE_SECONDS = 60.0
@@ -79,8 +82,8 @@ class Codec:
         """The other versions of each schema in `_newest`."""
         self._undeployed: dict[HandleSchema, float] = {}
         """Schemas of handles that the registry lacks, each with the time of the next request."""
-        self._current: dict[tuple[str, bytes], wire.Coder] = {}
-        """A fast path for most messages: the newest schemas, by topic and wire format header."""
+        self._reads: dict[tuple[str, bytes], tuple[Read, wire.Coder]] = {}
+        """A fast path: what `read` has chosen, and the newest schema, by topic and wire format header."""
         self._missing: dict[str, float] = {}
         """Subjects without a schema, each with the time of the next request."""
         self._writers: dict[str, tuple[wire.Coder | None, wire.Coder | None, float]] = {}
@@ -207,15 +210,16 @@ class Codec:
             Unreadable: the bytes do not match their schema.
             InvalidMessage: the message has a different type.
         """
-        if coder := self._current.get((topic, data[: wire.HEADER])):
+        if known := self._reads.get((topic, data[: wire.HEADER])):
+            read, newest = known
             try:
-                return coder.read(data, coder)
+                return read(data, newest)
             except (wire.WireError, ResolutionError):
                 pass  # `read` says what is wrong
         reader = self.newest(f"{stream_of(topic)}-value")
         value = self.read(data, reader)
-        if reader and reader.id == wire.id_of(data):
-            self._current[topic, data[: wire.HEADER]] = reader
+        if reader:
+            self._reads[topic, data[: wire.HEADER]] = _read_of(self.writer_in(data), reader), reader
         return value
 
     def value_by_id(self, data: bytes) -> Any:
@@ -285,9 +289,7 @@ class Codec:
             if reader and reader.kind != writer.kind:
                 writer.read(data)
                 raise ResolutionError  # noqa: TRY301 - as for any other type
-            if reader is None or reader.id == schema_id:
-                return (reader or writer).read(data, reader)
-            return (writer.read_exactly if is_exact else writer.read_whole)(data, reader)
+            return _read_of(writer, reader, is_exact=is_exact)(data, reader) if reader else writer.read(data)
         except ResolutionError:
             problem = _OUTDATED_HANDLE if is_exact else "the stream's schema cannot read"
             raise InvalidMessage(f"it was written with schema {schema_id}, which {problem}") from None
@@ -315,6 +317,12 @@ class Codec:
             self._absent[schema_id] = str(error)
             raise Unreadable(str(error)) from None
         return self._schemas[schema_id]
+
+
+def _read_of(writer: wire.Coder, reader: wire.Coder, *, is_exact: bool = False) -> Read:
+    if reader.id == writer.id:
+        return reader.read
+    return writer.read_exactly if is_exact else writer.read_whole
 
 
 def plain_key(data: bytes | None) -> str | bytes | None:

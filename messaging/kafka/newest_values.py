@@ -48,6 +48,11 @@ class NewestValues:
         packed = self._newest.get(key)
         return None if packed is None else _entry(packed)
 
+    def value(self, key: bytes) -> bytes | None:
+        """The value of `get` alone, which takes a fraction of the time."""
+        packed = self._newest.get(key)
+        return None if packed is None else packed[_PLACE.size :]
+
     def entries(self) -> Iterator[tuple[bytes, Entry]]:
         """The keys that have a value at the time of the call."""
         return ((key, _entry(packed)) for key, packed in self._newest.copy().items())

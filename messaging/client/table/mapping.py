@@ -154,14 +154,11 @@ class Table(Mapping[Key, Value], Generic[Value, Key]):  # noqa: UP046 - invarian
         return f"<Table {self._rows.topic}>"
 
     def __getitem__(self, key: Key) -> Value:
-        entry = self._values().get(self._rows.key_bytes(key))
-        if entry is None:
-            raise KeyError(key)
-        value: Value = self._rows.value(entry)
+        value: Value = self._rows.look_up(self._values(), key)
         return value
 
     def __contains__(self, key: object) -> bool:
-        return self._values().get(self._rows.key_bytes(key)) is not None
+        return self._values().value(self._rows.key_bytes(key)) is not None
 
     def __len__(self) -> int:
         return len(self._values())

@@ -9,10 +9,11 @@ from messaging.client.errors import InvalidMessage, SettingsError, Unprocessable
 from messaging.client.handle_codec import HandleCodec
 from messaging.client.handle_schemas import HandleSchema
 from messaging.client.handles import Readable, name_of
-from messaging.kafka.newest_values import Entry
+from messaging.kafka.newest_values import Entry, NewestValues
 from messaging.registry import keys, wire
 
 _MOST_HEADERS = 1024
+_UNREADABLE = (Unreadable, InvalidMessage, RecursionError)
 
 
 class Rows:
@@ -45,7 +46,7 @@ class Rows:
     def admit(self, key: bytes, value: bytes | None) -> bytes:
         """Fetches a record's schemas, and returns the bytes under which its key is kept."""
         if value and not self._is_plain and value[: wire.HEADER] not in self._headers:
-            with suppress(Unreadable, InvalidMessage, RecursionError):  # a lookup of this key says so
+            with suppress(*_UNREADABLE):  # a lookup of this key says so
                 self._decoder.value(self.topic, value)
             if len(self._headers) >= _MOST_HEADERS:
                 self._headers.clear()
@@ -56,7 +57,7 @@ class Rows:
         if schema_id not in self._rewrites:
             try:
                 self._codec.read(key, None)
-            except (Unreadable, InvalidMessage, RecursionError):
+            except _UNREADABLE:
                 return key
             self._rewrites[schema_id] = keys.rewriter(self._codec.writer_in(key), schema)
         return self._rewrites[schema_id](key)
@@ -84,11 +85,22 @@ class Rows:
                 return self._key_schema.read(data)
         return data
 
+    def look_up(self, values: NewestValues, key: Any) -> Any:
+        """Decodes the value of a key. Raises a KeyError if it has none."""
+        kept_key = self.key_bytes(key)
+        if (data := values.value(kept_key)) is not None:
+            try:
+                return data if self._is_plain else self._decoder.value(self.topic, data)
+            except _UNREADABLE:
+                if entry := values.get(kept_key):
+                    return self.value(entry)  # says where the record is, unless a newer one has come since
+        raise KeyError(key)
+
     def value(self, entry: Entry) -> Any:
         """Decodes anew each time, so that no caller can change what another one gets."""
         try:
             return entry.value if self._is_plain else self._decoder.value(self.topic, entry.value)
-        except (Unreadable, InvalidMessage, RecursionError) as error:
+        except _UNREADABLE as error:
             raise Unprocessable(
                 f"the newest value of this key, at {self.topic} {entry.partition}:{entry.offset}, cannot be "
                 f"read: {error}. Write a new value or a tombstone for the key"
