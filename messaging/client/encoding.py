@@ -39,7 +39,7 @@ def _fields(value: Any) -> Mapping[str, Any] | None:
     if isinstance(value, (str, int)):
         return None
     try:
-        fields = value if isinstance(value, Mapping) else objects.fields_of(objects.unpacked(value))
+        fields = value if isinstance(value, Mapping) else objects.members_of(value)
     except RecursionError:
         return None
     return fields if isinstance(fields, Mapping) else None
@@ -47,11 +47,15 @@ def _fields(value: Any) -> Mapping[str, Any] | None:
 
 def encode(schema: Coder, value: Any, prefix: str = "") -> bytes:
     """Encodes a value, which may hold objects. Raises InvalidMessage."""
+    refusal: object
     try:
-        return schema.write(value)
+        is_direct = type(value) is dict or not schema.ignores_classes
+        return schema.write(value if is_direct else objects.first_form(value))
     except WireError as error:
         refusal = error.with_traceback(None)
-    try:  # only now, so that plain dicts pay nothing for objects
+    except RecursionError:
+        refusal = "the message is nested too deeply"
+    try:  # only now, as it takes long to find all forms of each object
         if objects.has_objects(parts := objects.unpacked(value)):
             return schema.write(schema.plain(parts))
     except WireError as error:

@@ -147,6 +147,11 @@ class Coder(ABC):
     def write(self, value: Any) -> bytes:
         """Encodes a program's value. The WireError names each field that does not fit."""
 
+    @cached_property
+    def ignores_classes(self) -> bool:
+        """Whether an object is written like the dict of its fields, if the schema takes that."""
+        return True
+
     @abstractmethod
     def plain(self, value: Any) -> Any:
         """Converts the result of `objects.unpacked` for `write`, each object by the schema of its field."""

@@ -5,12 +5,15 @@ value, and looking for those would slow down every message.
 """
 
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from enum import Enum
+from functools import lru_cache
 from typing import Any
 
 _JSON_SCALARS = (str, int, float, type(None))
+SCALARS = frozenset({str, int, float, bool, bytes, type(None)})
+"""The most common types of values that hold no object."""
 _SAME = object()
 """Stands for the JSON of a value that has no other form in JSON."""
 
@@ -50,15 +53,58 @@ class Choice:
         return convert(self.forms[0])
 
 
+def first_form(value: Any) -> Any:
+    """An object as a dict of its Python values; any other value stays as it is.
+
+    If a schema takes this, and ignores classes, it would choose the same among the forms of `unpacked`.
+    """
+    names, is_model = _kind_of_object(type(value))
+    if names is not None:
+        return {
+            name: part if type(part := getattr(value, name)) in SCALARS else _with_first_forms(part)
+            for name in names
+        }
+    return value.model_dump(mode="python", by_alias=True) if is_model else value
+
+
+def _with_first_forms(value: Any) -> Any:
+    if type(value) is list:
+        return [part if type(part) in SCALARS else _with_first_forms(part) for part in value]
+    if type(value) is dict:
+        return {
+            name: part if type(part) in SCALARS else _with_first_forms(part) for name, part in value.items()
+        }
+    return first_form(value)
+
+
+@lru_cache(1024)
+def _kind_of_object(kind: type) -> tuple[tuple[str, ...] | None, bool]:
+    """The names of a dataclass's fields, and whether it is a model. Encoders take a collection as it is."""
+    if issubclass(kind, Enum | Collection):
+        return None, False
+    if dataclasses.is_dataclass(kind):
+        return tuple(field.name for field in dataclasses.fields(kind)), False
+    return None, hasattr(kind, "model_dump")
+
+
+def members_of(value: Any) -> Any:
+    """The fields of a dataclass or a model, which may hold objects; any other value is unpacked."""
+    if names := _kind_of_object(type(value))[0]:
+        return {name: getattr(value, name) for name in names}
+    return fields_of(unpacked(value))
+
+
 def unpacked(value: Any) -> Any:
     """The value with an `Instance` or a `Choice` for each object in it."""
-    if isinstance(value, type):
+    if type(value) in (dict, list):
+        return _mapped(value, unpacked)
+    if type(value) in SCALARS or isinstance(value, type):
         return value
     if isinstance(value, Enum):
         return Choice(unpacked(value.value), value.name, member=value)
     if dataclasses.is_dataclass(value):
-        fields = {field.name: unpacked(getattr(value, field.name)) for field in dataclasses.fields(value)}
-        return Instance(type(value).__name__, fields)
+        names = _kind_of_object(type(value))[0] or [field.name for field in dataclasses.fields(value)]
+        return Instance(type(value).__name__, {name: unpacked(getattr(value, name)) for name in names})
     if hasattr(value, "model_dump"):
         as_json = _SAME
         with suppress(ValueError):  # such as bytes that are no text
@@ -69,11 +115,13 @@ def unpacked(value: Any) -> Any:
 
 def has_objects(value: Any) -> bool:
     """Whether an unpacked value holds an `Instance` or a `Choice`."""
-    if isinstance(value, Mapping):
-        return any(map(has_objects, (*value, *value.values())))
-    if isinstance(value, list | tuple):
+    if type(value) in SCALARS:
+        return False
+    if isinstance(value, (Instance, Choice)):
+        return True
+    if isinstance(value, (list, tuple)):
         return any(map(has_objects, value))
-    return isinstance(value, Instance | Choice)
+    return isinstance(value, Mapping) and any(map(has_objects, (*value, *value.values())))
 
 
 def fields_of(value: Any) -> Any:
@@ -83,6 +131,8 @@ def fields_of(value: Any) -> Any:
 
 def without_schema(value: Any) -> Any:
     """The plain form of an unpacked value for which no schema decides: what JSON has goes first."""
+    if type(value) in SCALARS:
+        return value
     if isinstance(value, Choice):
         return value.first(lambda form: isinstance(form, (*_JSON_SCALARS, list, dict)), without_schema)
     return _mapped(fields_of(value), without_schema)
@@ -100,6 +150,8 @@ def _mapped(value: Any, convert: Callable[[Any], Any]) -> Any:
 
 def _of_dump(dump: Any, as_json: Any, source: Any) -> Any:
     """Unpacks a part of a model's dump. Its `source` has the classes, and `as_json` has times as text."""
+    if type(dump) in SCALARS and type(as_json) is type(dump) and as_json == dump:
+        return dump
     if getattr(source, "__pydantic_root_model__", False):
         return _of_dump(dump, as_json, source.root)
     if isinstance(dump, dict):
@@ -127,7 +179,15 @@ def _items(items: Any, count: int) -> Any:
 
 def _attributes(source: Any) -> dict[str, Any] | None:
     """The attributes of a model or dataclass, by their names in a dump; None for other values."""
-    kind = type(source)
+    names = _attribute_names(type(source))
+    if names is None:
+        return None
+    extra = getattr(source, "model_extra", None) or {}
+    return {**extra, **{alias: getattr(source, name, None) for alias, name in names.items()}}
+
+
+@lru_cache(1024)
+def _attribute_names(kind: type) -> dict[str, str] | None:
     if not (hasattr(kind, "model_fields") or dataclasses.is_dataclass(kind)):
         return None
     names = [field.name for field in dataclasses.fields(kind)] if dataclasses.is_dataclass(kind) else []
@@ -136,8 +196,7 @@ def _attributes(source: Any) -> dict[str, Any] | None:
         **getattr(kind, "model_fields", getattr(kind, "__pydantic_fields__", {})),
         **getattr(kind, "model_computed_fields", {}),
     }
-    attributes = dict(getattr(source, "model_extra", None) or {})
-    for name, field in declared.items():
-        alias = getattr(field, "serialization_alias", None) or getattr(field, "alias", None)
-        attributes[alias or name] = getattr(source, name, None)
-    return attributes
+    return {
+        getattr(field, "serialization_alias", None) or getattr(field, "alias", None) or name: name
+        for name, field in declared.items()
+    }

@@ -258,6 +258,11 @@ class AvroCoder(Coder):
             return data
         return value.data if is_unchanged else data
 
+    @cached_property
+    def ignores_classes(self) -> bool:
+        """Not if a union has a record, an array or a map beside another type."""
+        return not self._objects.has_choice(self._schema.type)
+
     def plain(self, value: Any) -> Any:
         """In a union, the name of an object's class chooses the record."""
         return self._objects.plain(self._schema.type, value)

@@ -5,9 +5,9 @@ from functools import cached_property, partial
 from typing import Any
 
 from messaging.languages.avro.encoder import Encoder, named_branch
-from messaging.languages.avro.scalars import Encode, MisfitError, definition, name_of, varint
+from messaging.languages.avro.scalars import INSIDE, Encode, MisfitError, definition, name_of, varint
 from messaging.languages.interface import WireError
-from messaging.languages.objects import Choice, Instance, fields_of, has_objects, without_schema
+from messaging.languages.objects import SCALARS, Choice, Instance, fields_of, has_objects, without_schema
 
 
 class AvroObjects:
@@ -20,6 +20,24 @@ class AvroObjects:
     @cached_property
     def _encoder(self) -> Encoder:
         return Encoder(self._named)
+
+    def has_choice(self, type_: Any) -> bool:
+        """Whether the schema with this root has a union in which an object's class may choose the branch."""
+        waiting = [
+            type_,
+            *(field["type"] for named in self._named.values() for field in named.get("fields", ())),
+        ]
+        for part in waiting:
+            if isinstance(part, list):
+                kinds = [
+                    definition(branch, self._named)["type"] for branch in part if name_of(branch) != "null"
+                ]
+                if len(kinds) > 1 and not {"record", *INSIDE}.isdisjoint(kinds):
+                    return True
+                waiting += part
+            elif not isinstance(part, str) and part["type"] in INSIDE:
+                waiting.append(part[INSIDE[part["type"]]])
+        return False
 
     def plain(self, type_: Any, value: Any, path: str = "") -> Any:
         """The value without objects. Raises a WireError if an object's branch of a union is undecided."""
@@ -39,9 +57,14 @@ class AvroObjects:
         if defined["type"] not in ("record", "map") or not isinstance(value, Mapping):
             return without_schema(value)
         types = {field["name"]: field["type"] for field in defined.get("fields", ())}
-        members = {self.plain("string", name): member for name, member in value.items()}
+        members = {
+            name if type(name) is str else self.plain("string", name): member
+            for name, member in value.items()
+        }
         return {
-            name: self.plain(types.get(name, defined.get("values", "null")), member, f"{prefix}{name}")
+            name: member
+            if type(member) in SCALARS
+            else self.plain(types.get(name, defined.get("values", "null")), member, f"{prefix}{name}")
             for name, member in members.items()
         }
 

@@ -38,6 +38,10 @@ MAX_DEPTH = 100
 _DIGITS = secrets.token_hex(16)
 """Begins the string that stands for a number while JSON is written."""
 _MARKED = re.compile(f'"{_DIGITS}([^"]+)"')
+_OUTLINE = bytes.maketrans(b"123456789+E[", b"0000000000e{")
+"""Makes all digits alike, and all brackets. A search is then faster than a check of each number."""
+_MANY_DIGITS = b"0" * 200
+"""A number with fewer digits is finite, unless its exponent has three."""
 _EXPLAINED_BYTES = 4096
 """If a device's message is larger than this, only its first fault is reported."""
 
@@ -139,6 +143,11 @@ class JsonCoder(Coder):
             raise self._faults(checked)
         return data
 
+    @cached_property
+    def ignores_classes(self) -> bool:
+        """Not if there are alternatives: an object's None is left out to fit the first of them."""
+        return not self._objects.has_alternatives()
+
     def plain(self, value: Any) -> Any:
         """Validates each object's forms against its own part of the schema."""
         return self._objects.plain(value)
@@ -180,13 +189,13 @@ class JsonCoder(Coder):
         """The text of a message, its value, and that value for a validator."""
         try:
             text = data[HEADER:].decode()
+            outline = data.translate(_OUTLINE)
+            may_overflow = b"0e000" in outline or _MANY_DIGITS in outline
             try:
-                is_flat = text.count("{") + text.count("[") <= MAX_DEPTH
-                value = (
-                    _DECODER.decode(text)
-                    if is_flat and is_valid
-                    else _loaded(text, _finite, is_valid=is_valid)
-                )
+                if is_valid and not may_overflow and outline.count(b"{") <= MAX_DEPTH:
+                    value = _DECODER.decode(text)
+                else:
+                    value = _loaded(text, _finite if may_overflow else float, is_valid=is_valid)
             except OverflowError:
                 return text, _loaded(text, float, is_valid=is_valid), judged(text, Dialect.CURRENT)
         except ValueError as error:
@@ -250,5 +259,5 @@ def _plain(value: Any) -> Any:
     raise TypeError(f"it has {shown(value)}, and JSON has no {type(value).__name__}")
 
 
-_DECODER = json.JSONDecoder(parse_constant=_refuse, parse_float=_finite)
+_DECODER = json.JSONDecoder(parse_constant=_refuse)
 _ENCODER = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), allow_nan=False, default=_plain)

@@ -12,7 +12,7 @@ import jsonschema_rs
 from messaging.languages.json_schema import patterns
 from messaging.languages.json_schema.document import DRAFT, JsonFile, parts
 from messaging.languages.json_schema.validation import Dialect, judged, validator
-from messaging.languages.objects import Choice, Instance, has_objects, without_schema
+from messaging.languages.objects import SCALARS, Choice, Instance, has_objects, without_schema
 
 Place = tuple[Any, str]
 """A schema, and the file that it is in."""
@@ -32,6 +32,12 @@ class JsonObjects:
             for pointer, node in parts(file.document)
         }
         self._validators: dict[int, Any] = {}
+
+    def has_alternatives(self) -> bool:
+        """Whether any part of the schema has branches."""
+        return any(
+            _alternatives([(node, "") for file in self._files.values() for _, node in parts(file.document)])
+        )
 
     def plain(self, value: Any) -> Any:
         """The message without objects."""
@@ -58,7 +64,10 @@ class JsonObjects:
         if not isinstance(value, Mapping):
             return [self._plain([*_of_item(places, at)], item) for at, item in enumerate(value)]
         members = {self._name(places, name): member for name, member in value.items()}
-        return {name: self._plain([*_of_member(places, name)], member) for name, member in members.items()}
+        return {
+            name: member if type(member) in SCALARS else self._plain([*_of_member(places, name)], member)
+            for name, member in members.items()
+        }
 
     def _is_unset(self, places: list[Place], name: Any, member: Any) -> bool:
         """Whether an object's field is None only because a class cannot leave an optional property out."""

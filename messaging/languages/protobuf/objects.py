@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from messaging.languages.objects import Choice, fields_of, without_schema
+from messaging.languages.objects import SCALARS, Choice, fields_of, without_schema
 from messaging.languages.protobuf.encoder import Encoder
 from messaging.languages.protobuf.values import STRUCTS, holds_many, holds_map
 
@@ -22,6 +22,8 @@ def plain(encoder: Encoder, descriptor: Any, value: Any) -> Any:
 
 
 def _of_field(encoder: Encoder, field: Any, value: Any) -> Any:
+    if type(value) in SCALARS:
+        return value
     if not holds_many(field):
         return _single(encoder, field, value)
     value = fields_of(value.forms[0] if isinstance(value, Choice) else value)

@@ -219,6 +219,33 @@ def test_the_name_of_a_class_chooses_the_branch_of_an_avro_union(payments, make,
     assert payments.messages("doors")[0].value["pay"].branch == f"shop.{name}"
 
 
+def test_the_name_of_a_class_chooses_its_branch_inside_arrays_and_maps(tmp_path):
+    union = [record("Card", ref="string"), record("Refund", ref="string")]
+    payments = ["null", {"type": "map", "values": {"type": "array", "items": union}}]
+    producer = producer_for(tmp_path, "order.avsc", json.dumps(record("Order", pay=payments)))
+
+    producer.send("doors", dataclass_of("Order", pay={"a": [dataclass_of("Refund", ref="r")]}), key="a")
+
+    assert producer.messages("doors")[0].value["pay"]["a"][0].branch == "Refund"
+
+
+def test_an_objects_none_is_left_out_to_fit_the_first_alternative(tmp_path):
+    alternatives = [{"properties": {"note": {"type": kind}}} for kind in ("string", "null")]
+    producer = producer_for(tmp_path, "door.json", json.dumps({"type": "object", "anyOf": alternatives}))
+
+    producer.send("doors", dataclass_of("Door", id="d1", note=None), key="a")
+
+    assert producer.messages("doors")[0].value == {"id": "d1"}
+
+
+def test_an_object_that_holds_itself_is_refused(producer):
+    door = Door("d1", None)
+    door.state = door
+
+    with pytest.raises(InvalidMessage, match="nested too deeply"):
+        producer.send("doors", door, key="a")
+
+
 @pytest.mark.parametrize("make", [dataclass_of, model_of])
 def test_an_object_that_fits_several_branches_is_refused_until_one_is_named(payments, make):
     payment = make("Payment", ref="r")

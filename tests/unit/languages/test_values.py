@@ -88,6 +88,13 @@ def test_json_that_breaks_its_schema_is_not_written(value):
         coder(JSON, json.dumps(VISIT)).write(value)
 
 
+@pytest.mark.parametrize("number", ["1e999", "-1E+400", "9" * 250 + "e99", "9" * 400 + ".5"], ids=len)
+def test_a_json_number_beyond_a_double_is_checked_as_a_number_and_read_as_infinite(number):
+    numbers = coder(JSON, json.dumps({"items": {"type": "number", "not": {"minimum": -5, "maximum": 5}}}))
+
+    assert numbers.read(b"\0\0\0\0\1" + f"[{number}]".encode()) == [float(number)]
+
+
 def test_decoding_distinguishes_valid_invalid_and_unreadable_messages():
     registry = Registry()
     meter = registry.add("meters-value", languages.of_kind(PROTOBUF).read(METER).text, PROTOBUF)
