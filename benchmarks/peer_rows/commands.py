@@ -1,34 +1,26 @@
 """The command line and the console beside the plainest scripts. A side is a whole process."""
 
 import json
-import os
 import re
-import resource
 import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
 
 import requests
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 
 from benchmarks.peer_rows.bench import Bench, Row, Sides
+from benchmarks.peer_rows.processes import ENVIRONMENT, expect, microseconds, script, stored
 from benchmarks.peer_rows.samples import SMALL, WIDE, Sample
 
-_SCRIPTS = Path(__file__).with_name("scripts")
 _SENSOR = "sensor-70"
 _FILTERS = {"key": _SENSOR, "field": f"sensor_id={_SENSOR}", "value": f'"{_SENSOR}"'}
 """Each selects one sensor of a thousand."""
-_ENVIRONMENT = {
-    name: value
-    for name, value in os.environ.items()
-    if name not in {"PYTHONUNBUFFERED", "PYTHONDONTWRITEBYTECODE"} and not name.startswith("MESSAGING_")
-}
-"""Python's defaults: scripts buffer their output, and modules are compiled once."""
 _READER = "a script with confluent-kafka, AvroDeserializer and json.dumps"
 _LETTERS = 40_000
 _FAILURE = {
@@ -44,7 +36,7 @@ _FAILURE = {
 def _run(*words: object) -> bytes:
     """Returns a program's output, which goes to a file meanwhile."""
     with tempfile.TemporaryFile() as output:
-        subprocess.run(list(map(str, words)), stdout=output, env=_ENVIRONMENT, check=True, timeout=600)
+        subprocess.run(list(map(str, words)), stdout=output, env=ENVIRONMENT, check=True, timeout=600)
         output.seek(0)
         return output.read()
 
@@ -55,35 +47,15 @@ def _command(bench: Bench, *words: object) -> bytes:
 
 
 def _script(name: str, *words: object) -> bytes:
-    return _run(sys.executable, "-P", "-W", "ignore", _SCRIPTS / f"{name}.py", *words)
-
-
-def _microseconds(job: Callable[[], object], messages: int) -> float:
-    """The processor time for a message of the processes that a job starts and ends."""
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    job()
-    after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return (after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime) / messages * 1e6
-
-
-def _expect(count: int, wanted: int) -> None:
-    if count != wanted:
-        raise RuntimeError(f"a side has handled {count} messages instead of {wanted}")
+    return _run(*script(name, *words))
 
 
 def _printing(job: Callable[[], bytes], messages: int, lines: int) -> float:
-    return _microseconds(lambda: _expect(job().count(b"\n"), lines), messages)
+    return microseconds(lambda: expect(job().count(b"\n"), lines), messages)
 
 
 def _of_sensor(sample: Sample, messages: int) -> int:
     return sum(key == _SENSOR for key, _ in sample.keyed(messages))
-
-
-def _stored(bench: Bench, topic: str) -> int:
-    """The sum of a topic's end offsets."""
-    with closing(Consumer({"bootstrap.servers": bench.brokers, "group.id": topic})) as consumer:
-        partitions = consumer.list_topics(topic, 30).topics[topic].partitions
-        return sum(consumer.get_watermark_offsets(TopicPartition(topic, at), 30)[1] for at in partitions)
 
 
 @contextmanager
@@ -108,9 +80,9 @@ def _produce(sample: Sample, bench: Bench) -> Iterator[Sides]:
         file.flush()
 
         def writing(job: Callable[[], bytes]) -> float:
-            before = _stored(bench, topic)
-            cost = _microseconds(job, messages)
-            _expect(_stored(bench, topic) - before, messages)
+            before = stored(bench, topic)
+            cost = microseconds(job, messages)
+            expect(stored(bench, topic) - before, messages)
             return cost
 
         ours = partial(_command, bench, "topic", "produce", topic, "--file", file.name, "--key-separator=\\t")
@@ -143,8 +115,8 @@ def _replay(bench: Bench) -> Iterator[Sides]:
 
     def replaying(job: Callable[[str], bytes]) -> float:
         with _dead_letters(bench, messages) as stream:
-            cost = _microseconds(partial(job, stream), messages)
-            _expect(_command(bench, "topic", "consume", stream, "-o", "name").count(b"\n"), messages)
+            cost = microseconds(partial(job, stream), messages)
+            expect(_command(bench, "topic", "consume", stream, "-o", "name").count(b"\n"), messages)
             return cost
 
     yield Sides(
@@ -164,7 +136,7 @@ def _found_by_console(bench: Bench, topic: str, by: str) -> int:
         "SERVER_PORT": "0",
     }
     words = [sys.executable, "-m", "messaging.console"]
-    with subprocess.Popen(words, env=_ENVIRONMENT | settings, stdout=subprocess.PIPE, text=True) as console:
+    with subprocess.Popen(words, env=ENVIRONMENT | settings, stdout=subprocess.PIPE, text=True) as console:
         try:
             ports = (re.search(r"listening on port (\d+)", line) for line in console.stdout or ())
             port = next(filter(None, ports))[1]
@@ -187,7 +159,7 @@ def _search(sample: Sample, by: str, bench: Bench) -> Iterator[Sides]:
     with bench.stream(sample, messages=messages) as topic:
         theirs = partial(_script, "consume", bench.brokers, bench.registry, topic, messages, "json", by)
         yield Sides(
-            partial(_microseconds, lambda: _expect(_found_by_console(bench, topic, by), hits), messages),
+            partial(microseconds, lambda: expect(_found_by_console(bench, topic, by), hits), messages),
             partial(_printing, partial(theirs, _FILTERS[by]), messages, hits),
             _READER,
         )
