@@ -35,8 +35,9 @@ def decode(data, at):
         if not count:
             return items, at
         $check
-        for _ in range(count):
-            $item"""
+        $items"""
+_EACH = "for _ in range(count):\n    $item"
+_AT_ONCE = "items += $unpack($layout % count, data, at)\nat += count * $size"
 
 
 class Call(Source):
@@ -124,7 +125,7 @@ def union(branches: Sequence[Source]) -> Source:
 def array(item: Source, *, is_empty: bool) -> Source:
     """Decodes an array. `is_empty` says that its items take no bytes."""
     check = Source("" if is_empty else "if count > len(data) - at:\n    raise EOFError")
-    return _blocks(Source("[]"), check, array_item(item))
+    return _blocks(Source("[]"), check, _IN_BULK.get(item) or Source(_EACH, item=array_item(item)))
 
 
 def array_item(item: Source) -> Source:
@@ -134,7 +135,7 @@ def array_item(item: Source) -> Source:
 
 def mapping(value: Source) -> Source:
     """Decodes a map."""
-    return _blocks(Source("{}"), Source(""), map_item(_STRING, value))
+    return _blocks(Source("{}"), Source(""), Source(_EACH, item=map_item(_STRING, value)))
 
 
 def map_item(name: Source, value: Source) -> Source:
@@ -161,8 +162,8 @@ def _in_loop(step: Source) -> Source:
     return step.in_place if isinstance(step, Call) and step.in_place else step
 
 
-def _blocks(empty: Source, check: Source, item: Source) -> Source:
-    return Call(function(lambda: Source(_BLOCKS, empty=empty, block=_block, check=check, item=item)))
+def _blocks(empty: Source, check: Source, items: Source) -> Source:
+    return Call(function(lambda: Source(_BLOCKS, empty=empty, block=_block, check=check, items=items)))
 
 
 def _block(data: bytes, at: int) -> tuple[int, int]:
@@ -254,4 +255,9 @@ _PROMOTED: Mapping[tuple[str, str], Source] = {
     ("string", "bytes"): _BYTES,
     ("bytes", "string"): converted(_BYTES, lambda data: data.decode(errors="replace")),
 }
+_IN_BULK = {
+    _PLAIN[kind]: Source(_AT_ONCE, unpack=struct.unpack_from, layout=f"<%d{code}", size=struct.calcsize(code))
+    for kind, code in (("float", "f"), ("double", "d"))
+}
+"""For these items, the step that decodes a whole block of an array."""
 _SHARED = {step: _function(step) for step in _PLAIN.values()}

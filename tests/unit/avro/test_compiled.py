@@ -2,6 +2,7 @@
 
 import io
 import json
+import struct
 
 import fastavro
 import pytest
@@ -80,6 +81,17 @@ def test_longs_of_every_size_get_the_bytes_that_fastavro_writes():
 
     assert data[HEADER:] == expected.getvalue()
     assert coder.read(data) == longs
+
+
+@pytest.mark.parametrize(("kind", "layout"), [("float", "<f"), ("double", "<d")])
+def test_an_array_of_floats_is_read_from_several_blocks_unless_it_is_cut(kind, layout):
+    coder = AvroCoder(1, json.dumps({"type": "array", "items": kind}))
+    half = struct.pack(layout, 0.5)
+    data = b"\0\0\0\0\1" + b"\x04" + half * 2 + b"\x01" + bytes([len(half) * 2]) + half + b"\0"
+
+    assert coder.read(data) == [0.5] * 3
+    with pytest.raises(WireError, match="ends too early"):
+        coder.read(data[:-2])
 
 
 @pytest.mark.parametrize("name", ["lambda", "None", "value", "out", "c0"])
