@@ -53,6 +53,10 @@ class Choice:
         return convert(self.forms[0])
 
 
+def _once_for_each_class[Result](find: Callable[[type], Result]) -> Callable[[type], Result]:
+    return lru_cache(1024)(find)
+
+
 def first_form(value: Any) -> Any:
     """An object as a dict of its Python values; any other value stays as it is.
 
@@ -77,7 +81,7 @@ def _with_first_forms(value: Any) -> Any:
     return first_form(value)
 
 
-@lru_cache(1024)
+@_once_for_each_class
 def _kind_of_object(kind: type) -> tuple[tuple[str, ...] | None, bool]:
     """The names of a dataclass's fields, and whether it is a model. Encoders take a collection as it is."""
     if issubclass(kind, Enum | Collection):
@@ -186,7 +190,7 @@ def _attributes(source: Any) -> dict[str, Any] | None:
     return {**extra, **{alias: getattr(source, name, None) for alias, name in names.items()}}
 
 
-@lru_cache(1024)
+@_once_for_each_class
 def _attribute_names(kind: type) -> dict[str, str] | None:
     if not (hasattr(kind, "model_fields") or dataclasses.is_dataclass(kind)):
         return None
