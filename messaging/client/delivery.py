@@ -17,11 +17,11 @@ from messaging.client.placement import DEFAULT, Placement
 
 
 @dataclass(slots=True)
-class Line:
+class Chain:
     """Deliveries that a consumer has not waited for. None may be written behind one that it will repeat."""
 
     broken_at: int | None = None
-    """The first place in the line whose message was refused, and not for its content."""
+    """The first place in the chain whose message was refused, and not for its content."""
 
 
 class Delivery(LightFuture[int]):
@@ -30,8 +30,8 @@ class Delivery(LightFuture[int]):
     The message is still sent if the application stops waiting.
     """
 
-    line: Line | None = None
-    place_in_line = 0
+    chain: Chain | None = None
+    place_in_chain = 0
 
     def __init__(self, topic: str, unseen: Unseen, placement: Placement = DEFAULT) -> None:
         LightFuture.__init__(self)
@@ -124,22 +124,22 @@ class Delivery(LightFuture[int]):
 
     @property
     def is_gap(self) -> bool:
-        """Whether it is the first of its line that was refused."""
-        return self.line is not None and self.line.broken_at == self.place_in_line
+        """Whether it is the first of its chain that was refused."""
+        return self.chain is not None and self.chain.broken_at == self.place_in_chain
 
     @property
     def is_behind_gap(self) -> bool:
-        """Whether an earlier message of its line was refused, which it must not overtake."""
-        broken_at = self.line.broken_at if self.line else None
-        return broken_at is not None and broken_at < self.place_in_line
+        """Whether an earlier message of its chain was refused, which it must not overtake."""
+        broken_at = self.chain.broken_at if self.chain else None
+        return broken_at is not None and broken_at < self.place_in_chain
 
     def _fail(self, error: Exception) -> None:
         if not self._is_watched:
             self._unseen.add(self, error)
         self.set_exception(error)
-        # Only now: a consumer that joins it to a line meanwhile looks at the error afterwards.
-        if self.line and not self.is_behind_gap and not isinstance(error, InvalidMessage):
-            self.line.broken_at = self.place_in_line
+        # Only now: a consumer that joins it to a chain meanwhile looks at the error afterwards.
+        if self.chain and not self.is_behind_gap and not isinstance(error, InvalidMessage):
+            self.chain.broken_at = self.place_in_chain
 
     def _note_answer(self) -> None:
         self.is_answered = True

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging.client.batches import BATCH_BYTES
-from messaging.client.delivery import Delivery, Line
+from messaging.client.delivery import Delivery, Chain
 from messaging.client.steps import Failure, Records
 
 MOST_CALLS = 2000
@@ -40,7 +40,7 @@ class Lead:
     def __init__(self) -> None:
         self.calls: deque[Call] = deque()
         self._bytes = 0
-        self._line = Line()
+        self._chain = Chain()
         self._senders: dict[str, object] = {}
         """The producer that has written to each topic since the last failure; None if several have."""
         self._went_on_at = 0.0
@@ -50,21 +50,21 @@ class Lead:
         for delivery in call.deliveries:
             may_go_on &= self._senders.get(delivery.topic) is delivery.sender
         if not self.calls:
-            self._line = Line()
+            self._chain = Chain()
         if may_go_on or self.calls:
             for delivery in call.deliveries:
-                delivery.place_in_line = call.records[0].offset()
-                delivery.line = self._line
+                delivery.place_in_chain = call.records[0].offset()
+                delivery.chain = self._chain
                 may_go_on &= delivery.error is None
         call.began = self._went_on_at
         self.calls.append(call)
         self._bytes += len(call.records[0])
-        return may_go_on and call.failure is None and self._line.broken_at is None
+        return may_go_on and call.failure is None
 
     @property
     def is_broken(self) -> bool:
         """Whether a delivery has failed, and calls from before that are not finished yet."""
-        return bool(self.calls) and self._line.broken_at is not None
+        return bool(self.calls) and self._chain.broken_at is not None
 
     @property
     def is_oldest_due(self) -> bool:
@@ -75,6 +75,7 @@ class Lead:
             or oldest.deliveries[-1].done()
             or len(self.calls) >= MOST_CALLS
             or self._bytes >= BATCH_BYTES
+            or self._chain.broken_at is not None
             or time.monotonic() - oldest.began > LEAD_SECONDS
         )
 

@@ -62,6 +62,10 @@ export function timedOut(topic: string, settings: Settings, cause?: Error): Unav
   return new Unavailable(`Kafka at ${String(settings["bootstrap.servers"])} did not take a message for ${topic} in time`, { cause });
 }
 
+export function heldBack(topic: string): Unavailable {
+  return new Unavailable(`a message for ${topic} was held back, because an earlier one was refused`);
+}
+
 export function queueIsFull(topic: string): Unavailable {
   return new Unavailable(`a message for ${topic} was not sent, because too many earlier ones wait for Kafka: send it later`);
 }

@@ -6,6 +6,7 @@ import { IncomingMessage } from "node:http";
 import { types } from "node:util";
 import { Worker } from "node:worker_threads";
 
+import { deliveriesOf, marked } from "./deliveries";
 import { Fatal, SettingsError } from "./errors";
 import { notFunction } from "./mistakes";
 
@@ -36,7 +37,8 @@ export function notInjected(result: unknown): string | undefined {
 export function finished(name: string, result: unknown, seen?: Set<unknown>): Promise<void> | undefined {
   if (result === null || (typeof result !== "object" && typeof result !== "function")) return undefined;
   if ("then" in result && typeof result.then === "function") {
-    return Promise.resolve<unknown>(result).then((value) => finished(name, value, seen));
+    const work = Promise.resolve<unknown>(result).then((value) => finished(name, value, seen));
+    return marked(work, deliveriesOf(result));
   }
   if (Array.isArray(result) || types.isSet(result) || types.isMap(result)) return allFinished(name, result as Iterable<unknown>, seen ?? new Set());
   if (result instanceof ChildProcess) return processEnded(name, result);
@@ -94,8 +96,9 @@ function allFinished(name: string, results: Iterable<unknown>, seen: Set<unknown
   seen.add(results);
   const pending = [...results].flatMap((result) => finished(name, result, seen) ?? []);
   if (!pending.length) return undefined;
-  return Promise.allSettled(pending).then((outcomes) => {
+  const work = Promise.allSettled(pending).then((outcomes) => {
     const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === "rejected" ? [outcome.reason] : []));
     if (errors.length) throw errors.find((error) => error instanceof Fatal) ?? new AggregateError(errors, `the work of the ${name} failed`);
   });
+  return marked(work, pending.every(deliveriesOf) ? pending.flatMap((each) => deliveriesOf(each) ?? []) : undefined);
 }

@@ -3,6 +3,7 @@
 import { type Attributes, context, type Context, type Link, propagation, ROOT_CONTEXT, type Span, SpanKind, SpanStatusCode, type TextMapGetter, trace, type Tracer, type TracerProvider } from "@opentelemetry/api";
 
 import type { Message } from "./consuming/message";
+import { deliveriesOf, marked } from "./deliveries";
 import { finished } from "./results";
 import type { Headers } from "./transport";
 
@@ -38,13 +39,14 @@ export function send(topic: string, write: (headers: Record<string, string>) => 
     return write(headers);
   });
   // The caller gets a promise that rejects, too: a refusal that nobody awaits stays an unhandled rejection.
-  return sending.then(
+  const sent = sending.then(
     (offset) => {
       span.setAttribute("messaging.kafka.offset", Number(offset)).end();
       return offset;
     },
     (error: unknown) => endFailed(span, error),
   );
+  return marked(sent, deliveriesOf(sending));
 }
 
 /** Makes each call of a handler a span, which includes the work that the handler returns. */
@@ -55,10 +57,11 @@ export function traced(handle: Handle, group: string): Handle {
     const span = startProcessing(given, group, parent);
     const work = inside(span, parent, () => finished("handler", handle(given)));
     if (!work) return span.end();
-    return work.then(
+    const ended = work.then(
       () => span.end(),
       (error: unknown) => endFailed(span, error),
     );
+    return marked(ended, deliveriesOf(work));
   };
 }
 

@@ -1,5 +1,7 @@
 /** The interface of a Kafka client; `reader.ts` and `writer.ts` implement it with librdkafka. */
 
+import type { Lead } from "./consuming/forwarding";
+
 /** By librdkafka's names, such as `bootstrap.servers`. */
 export type Settings = Record<string, unknown>;
 export interface KafkaError extends Error {
@@ -34,8 +36,11 @@ export interface Rec extends Outgoing {
   timestamp: number;
 }
 
-/** Processes a record, and says whether it is done, so that its offset may be committed; `gone` ends all waiting. */
-export type Take = (record: Rec, gone: AbortSignal) => boolean | Promise<boolean>;
+/**
+ * Processes a record, and says whether the next may follow; `gone` ends all waiting. The record is done, unless it has
+ * joined the partition's `lead`. Without a record, it finishes those of the lead.
+ */
+export type Take = (record: Rec | undefined, gone: AbortSignal, lead: Lead) => boolean | Promise<boolean>;
 
 /** The same for batches; `finish` notes the parts that are done before the whole is. */
 export interface TakeBatches {

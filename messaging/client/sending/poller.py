@@ -4,7 +4,7 @@ Reports are received in a separate thread: the application's thread may be inter
 not block.
 
 librdkafka's producer cannot go on after a refused batch, a fatal error, the loss of all brokers, a long
-throttle, or a gap in a consumer's `Line`. Each has the same cure: it gets no more messages, returns what it
+throttle, or a gap in a consumer's `Chain`. Each has the same cure: it gets no more messages, returns what it
 has not written, and a successor gets those first. The successor begins only after the last answer, so that no
 old request lands behind it.
 """
@@ -51,7 +51,7 @@ _BATCH_SIZE = 1_000_000
 _BRIEF_SECONDS = 0.005
 _METADATA_SECONDS = 2.0
 _GAP_SECONDS = 0.5
-"""How long a successor waits after a gap in a `Line`, so that a running handler's message can join that."""
+"""How long a successor waits after a gap in a `Chain`, so that a running handler's message can join that."""
 _EXPIRY_SECONDS = 1.0
 """How often librdkafka looks for messages whose time is over. It gets that long to report them itself."""
 
@@ -185,7 +185,7 @@ class Poller:
         self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers | None
     ) -> bool:
         """Whether librdkafka has taken or refused the message; False if it is full or has stopped."""
-        if delivery.is_expired or (delivery.line and delivery.is_behind_gap):
+        if delivery.is_expired or (delivery.chain and delivery.is_behind_gap):
             self._refuse(Outgoing(delivery, value, key, headers), KafkaError(_TIMED_OUT))
             return True
         place = delivery.placement

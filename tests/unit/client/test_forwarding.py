@@ -1,8 +1,10 @@
 """A consumer goes on while a returned delivery is under way, and loses neither a message nor its order."""
 
 import asyncio
+import json
 import queue
 import random
+import subprocess
 import threading
 from concurrent.futures import Future
 
@@ -17,7 +19,8 @@ from messaging.client.results import Caller
 from messaging.client.rules import Rules
 from messaging.client.steps import Work
 from messaging.client.testing.messages import FakeRecord
-from tests.support import seeds
+from tests.support import harness, seeds
+from tests.support.course import build_node_client
 from tests.support.harness import wait_for
 
 PRODUCE = 0
@@ -174,7 +177,7 @@ def test_no_history_of_failures_commits_an_unwritten_message_or_writes_one_too_e
     def answer():
         while not running.sent.empty():
             offset, delivery = running.sent.get()
-            wait_for(lambda delivery=delivery: delivery.line or delivery._is_watched, "its turn", pause=0)
+            wait_for(lambda delivery=delivery: delivery.chain or delivery._is_watched, "its turn", pause=0)
             skipped.update({each for each in expected if each < (running.partition.next or 0)} - {*written})
             if offset in unfit:
                 delivery.refuse(InvalidMessage("too large"))
@@ -221,6 +224,33 @@ def test_one_key_is_forwarded_in_order_although_kafka_refuses_a_batch(
         consumer.stop()
         running.result(20)
 
-    (written,) = broker.all_records(target, 1)
-    assert [*dict.fromkeys(int(record.value()) for record in written)] == [*range(count)]
+    assert first_copies(broker, target) == [*range(count)]
     assert most_under_way == 10
+
+
+@harness.needs("node", "npm")
+def test_node_js_does_the_same(broker, topic, send_keys):
+    count = 6000
+    send_keys([b"one"] * count)
+    broker.create(target := f"{topic}-out")
+    build_node_client()
+    command = [
+        "node",
+        harness.ROOT / "tests/applications/forward.js",
+        json.dumps([broker.kafka, topic, count]),
+    ]
+
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:
+        try:
+            assert node.stdout.readline()
+            broker.refuse(PRODUCE, TOPIC_REFUSED)
+            node.communicate(b"\n", timeout=60)
+        finally:
+            node.kill()
+
+    assert (node.returncode, first_copies(broker, target)) == (0, [*range(count)])
+
+
+def first_copies(broker, topic):
+    (written,) = broker.all_records(topic, 1)
+    return [*dict.fromkeys(int(record.value()) for record in written)]

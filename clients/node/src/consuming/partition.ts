@@ -4,6 +4,7 @@ import { setImmediate as breathe } from "node:timers/promises";
 
 import { Collector } from "./collector";
 import type { DamageGate } from "./damage";
+import { Lead } from "./forwarding";
 import type { TopicPartition } from "../librdkafka";
 import { Signal } from "./signal";
 import type { Rec, Take, TakeBatches } from "../transport";
@@ -58,6 +59,7 @@ export class Partition implements AssignedPartition {
   readonly #gone = new AbortController();
   readonly #arrived = new Signal();
   readonly #overhead: number;
+  readonly #lead = new Lead((record) => (this.next = record.offset + 1));
   #collector: Collector | undefined;
   #isFilling = false;
 
@@ -120,29 +122,36 @@ export class Partition implements AssignedPartition {
 
   async #work(take: Take): Promise<void> {
     const { signal } = this.#gone;
+    const lead = this.#lead;
     // A handler that leaves must find this work begun.
     await undefined;
     let turn = Date.now();
     try {
       for (let records = this.#waiting.shift(); records; records = this.#waiting.shift()) {
         for (const record of records) {
-          if (signal.aborted) return;
-          const isDone = take(record, signal);
+          if (signal.aborted) return void (lead.calls.length && (await take(undefined, signal, lead)));
+          const isDone = take(record, signal, lead);
           // Waiting for nothing costs as much as reading a record.
           if (!(isDone === true || (await isDone))) return;
-          this.next = record.offset + 1;
+          if (!lead.calls.length) lead.finish(record);
           if (Date.now() - turn > TURN_MS / this.all.size) {
             await breathe();
             turn = Date.now();
           }
         }
         this.#held -= bytes(records, this.#overhead);
+        if (lead.calls.length && !this.#waiting.length) {
+          this.rested(); // more records are fetched meanwhile
+          if (!(await take(undefined, signal, lead))) return;
+        }
       }
       this.#working = undefined;
       this.#goToEnd();
     } catch (error) {
       this.error = error;
     } finally {
+      // Or their messages could land behind those of the partition's next consumer.
+      if (lead.calls.length) await lead.takeBack();
       this.rested();
     }
   }

@@ -3,7 +3,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { Breaker } from "./breaker";
+import { deliveriesOf, marked, withMarks } from "../deliveries";
 import { BrokenTable, Fatal, InvalidMessage, RegistryError, SettingsError } from "../errors";
+import type { Lead } from "./forwarding";
 import { Uncompilable } from "../language";
 import { isForAnother, isQueue, letter, queueOf } from "../letters";
 import { Message } from "./message";
@@ -65,21 +67,58 @@ interface Repeat {
   isWaiting: boolean;
 }
 
-type Attempt = Failure | undefined | Promise<Failure | undefined>;
+export type Attempt = Failure | undefined | Promise<Failure | undefined>;
 
 export class Processor {
   constructor(private readonly work: Work) {}
 
-  /** Whether the record is done or a dead letter; false if its partition goes before. */
-  take(record: Rec, gone: AbortSignal): boolean | Promise<boolean> {
-    if (!this.isOwn(record)) return true;
+  /** As `Take` documents it: false if the partition goes before. Without a `lead`, each record is finished at once. */
+  take(record: Rec | undefined, gone: AbortSignal, lead?: Lead): boolean | Promise<boolean> {
+    const isAhead = lead !== undefined && lead.calls.length > 0;
+    if (!record) return !isAhead || this.#catchUp(lead, gone, true);
+    if (!this.isOwn(record)) return !isAhead || this.#goOn(record, undefined, lead, gone);
     const records = [record];
     const ticket = this.work.breaker.enter();
+    if (ticket === undefined && isAhead) return this.#catchUp(lead, gone, true).then((isDone) => isDone && this.take(record, gone, lead));
     if (ticket === undefined) return this.#settle(records, gone).then(Boolean);
     // Most records are done here; waiting for nothing costs as much as reading one.
     const attempt = this.#tried(records, 1, ticket);
+    if (lead && (isAhead || (attempt && deliveriesOf(attempt)))) return this.#goOn(record, attempt, lead, gone);
     if (attempt === undefined) return true;
     return Promise.resolve(attempt).then((failure) => !failure || this.#settle(records, gone, failure).then(Boolean));
+  }
+
+  #goOn(record: Rec, attempt: Attempt, lead: Lead, gone: AbortSignal): boolean | Promise<boolean> {
+    const mayGoOn = lead.add(record, attempt, !this.work.breaker.isOpen);
+    if (!mayGoOn || lead.isOldestDue) return this.#catchUp(lead, gone, !mayGoOn);
+    lead.noteGoingOn();
+    return true;
+  }
+
+  /** Finishes the lead's oldest calls in their order, or all of them. */
+  async #catchUp(lead: Lead, gone: AbortSignal, isForAll: boolean): Promise<boolean> {
+    while (lead.calls.length && (isForAll || lead.isOldestDue)) {
+      const failure = await lead.calls[0]!.attempt;
+      const record = lead.takeOldest(failure !== undefined);
+      if (!failure) lead.finish(record);
+      else if (!(await this.#repeat(record, failure, lead, gone))) return false;
+      isForAll ||= failure !== undefined;
+    }
+    lead.noteGoingOn();
+    return true;
+  }
+
+  /** If the handler gets the record again, it then gets those that ran ahead, so that each key ends with its newest. */
+  async #repeat(record: Rec, failure: Failure, lead: Lead, gone: AbortSignal): Promise<boolean> {
+    const later: Rec[] = [];
+    const takeBack = async (): Promise<void> => void later.push(...(await lead.takeBack()));
+    if (!(await this.#settle([record], gone, failure, takeBack))) return false;
+    lead.finish(record);
+    for (const each of later) {
+      if (gone.aborted || !(await this.take(each, gone, lead))) return false;
+      if (!lead.calls.length) lead.finish(each);
+    }
+    return true;
   }
 
   /** The same for a batch. Calls `finish` with each part that needs no more work, in order. */
@@ -97,13 +136,14 @@ export class Processor {
   }
 
   /** Whether the records are finished, or else the parts in which to search for those at fault. */
-  async #settle(records: Rec[], gone: AbortSignal, failure?: Failure): Promise<boolean | Rec[][]> {
+  async #settle(records: Rec[], gone: AbortSignal, failure?: Failure, beforeRepeat?: () => Promise<void>): Promise<boolean | Rec[][]> {
     const tries = firstTry();
     for (;;) {
       if (failure) {
         const outcome = await this.afterFailure(records, failure, tries, gone);
         if (typeof outcome === "boolean" || Array.isArray(outcome)) return outcome;
         await this.pause(outcome.delayMs, gone, outcome.isWaiting);
+        await beforeRepeat?.();
       }
       const ticket = await this.#admitted(gone);
       if (ticket === undefined) return false;
@@ -194,12 +234,13 @@ export class Processor {
   #handled(messages: Message[], ticket: number): Attempt {
     const { breaker, handle, isBatch } = this.work;
     try {
-      const done = finished("handler", isBatch ? handle(messages) : handle(messages[0]!));
+      const done = finished("handler", isBatch ? handle(messages) : withMarks(handle, messages[0]!));
       if (done) {
-        return done.then(
+        const attempt = done.then(
           () => void breaker.leave(ticket, true),
           (error: unknown) => this.#failed(ticket, error, undefined, messages),
         );
+        return marked(attempt, deliveriesOf(done));
       }
     } catch (error) {
       return this.#failed(ticket, error, undefined, messages);

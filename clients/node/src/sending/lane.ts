@@ -12,7 +12,7 @@ import { BrokerWatcher } from "../knownBrokers";
 import * as librdkafka from "../librdkafka";
 import type { Log, Producer, Report } from "../librdkafka";
 import type { Carrier, Pending } from "./pending";
-import { interruption, MESSAGE_TOO_LARGE, OF_BATCH, refusedMessage, timedOut } from "../refusals";
+import { heldBack, interruption, MESSAGE_TOO_LARGE, OF_BATCH, refusedMessage, timedOut } from "../refusals";
 import { guilty, type Refused, smallerBatchSize } from "./refusedBatches";
 import { MOST_PARKED, Screen } from "./screen";
 import { isIdempotent } from "../settings";
@@ -217,7 +217,8 @@ export class Lane implements Carrier {
   /** Whether librdkafka has taken or refused the message; else it has to wait. */
   #hand(run: Run, message: Pending): boolean {
     if (message.isExpired) message.drop();
-    if (message.isExpired || run.state !== "ready") return message.isExpired;
+    else if (message.isBehindGap) message.reject(heldBack(message.record.topic));
+    if (message.isAnswered || run.state !== "ready") return message.isAnswered;
     const { partition = message.chosenPartition, timestamp = message.createdAt } = message.record;
     try {
       librdkafka.produce(run.producer, message.record, partition, timestamp, message.number);

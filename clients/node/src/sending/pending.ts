@@ -1,5 +1,6 @@
 /** A message on its way to Kafka. */
 
+import { InvalidMessage } from "../errors";
 import type { Outgoing } from "../transport";
 
 /** Bytes that Kafka adds to a record at most. */
@@ -10,6 +11,12 @@ export interface Carrier {
   add(message: Pending): void;
   /** The next message connects again. */
   disconnect(): Promise<void>;
+}
+
+/** Messages that a consumer has not waited for. None may be written behind one that it will repeat. */
+export interface Chain {
+  /** The first place in the chain whose message was refused, and not for its content. */
+  brokenAt: number;
 }
 
 export class Pending {
@@ -32,6 +39,8 @@ export class Pending {
   errorCode = 0;
   /** The pacer's callback, which costs less than another promise. It must not send. */
   afterAnswer: ((message: Pending) => void) | undefined;
+  #chain: Chain | undefined;
+  #placeInChain = 0;
 
   /** `sentAt` is when its timeout began, by `performance.now()`. `forget` is the writer's callback. */
   constructor(
@@ -50,6 +59,21 @@ export class Pending {
     return this.record.partition ?? this.record.key?.toString("latin1");
   }
 
+  /** The same for all messages of a producer. */
+  get sender(): unknown {
+    return this.forget;
+  }
+
+  /** Whether an earlier message of its chain was refused, which it must not overtake. */
+  get isBehindGap(): boolean {
+    return this.#chain !== undefined && this.#chain.brokenAt < this.#placeInChain;
+  }
+
+  joinChain(chain: Chain, place: number): void {
+    this.#chain = chain;
+    this.#placeInChain = place;
+  }
+
   resolve(offset: string): void {
     if (this.isAnswered) return;
     this.isWritten = true;
@@ -59,19 +83,24 @@ export class Pending {
 
   reject(error: unknown): void {
     if (this.isAnswered) return;
-    this.promise.reject(error);
+    this.#fail(error);
     this.#noteAnswer();
   }
 
   expire(error: unknown): void {
     this.isExpired = true;
-    this.promise.reject(error);
+    this.#fail(error);
     this.forget(this);
   }
 
   /** Lets go of an expired message, which can no longer be written. */
   drop(): void {
     if (!this.isAnswered) this.#noteAnswer();
+  }
+
+  #fail(error: unknown): void {
+    if (this.#chain && !this.isBehindGap && !(error instanceof InvalidMessage)) this.#chain.brokenAt = this.#placeInChain;
+    this.promise.reject(error);
   }
 
   #noteAnswer(): void {

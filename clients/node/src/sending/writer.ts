@@ -1,5 +1,6 @@
 /** Takes a producer's messages, and limits how many may wait and for how long, wherever they wait. */
 
+import { noteDelivery } from "../deliveries";
 import { Lane } from "./lane";
 import type { Log } from "../librdkafka";
 import { Pacer } from "../pacing/pacer";
@@ -41,13 +42,14 @@ export class LibrdkafkaWriter implements Writer {
   send(record: Outgoing, sentAt = performance.now()): Promise<string> {
     const isFull = this.#unanswered.size >= this.#mostMessages || this.#bytes >= this.#mostBytes;
     if (isFull && this.#isBehind) return Promise.reject(queueIsFull(record.topic));
-    return new Promise((resolve, reject) => {
-      const message = new Pending(record, sentAt, { resolve, reject }, this.#forget);
-      this.#unanswered.add(message);
-      this.#bytes += message.size;
-      this.#expiry ??= setInterval(() => this.#expire(), EXPIRY_MS).unref();
-      this.#carrier.add(message);
-    });
+    const answer = Promise.withResolvers<string>();
+    const message = new Pending(record, sentAt, answer, this.#forget);
+    noteDelivery(answer.promise, message);
+    this.#unanswered.add(message);
+    this.#bytes += message.size;
+    this.#expiry ??= setInterval(() => this.#expire(), EXPIRY_MS).unref();
+    this.#carrier.add(message);
+    return answer.promise;
   }
 
   async close(): Promise<void> {
