@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from messaging.client.batches import BATCH_BYTES
-from messaging.client.delivery import Delivery, Chain
+from messaging.client.delivery import Chain, Delivery
 from messaging.client.steps import Failure, Records
 
 MOST_CALLS = 2000

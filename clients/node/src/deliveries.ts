@@ -20,7 +20,7 @@ export function withMarks<Given>(handle: (given: Given) => unknown, given: Given
 
 /** Says that a promise settles with this message. */
 export function noteDelivery(promise: Promise<string>, message: Pending): void {
-  if (isInHandler) marked(promise, [message]);
+  if (isInHandler) void marked(promise, [message]);
 }
 
 /** Returns the promise, which settles with these messages, if there are any. */
