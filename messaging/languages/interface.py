@@ -105,6 +105,8 @@ class Coder(ABC):
     """Whether equal values always get the same bytes."""
     takes_binary: ClassVar[bool] = False
     """Whether devices may send messages in the language's own encoding."""
+    ignores_classes = True
+    """Whether an object is written like the dict of its fields, if the schema takes that."""
     fields: list[str] | None
     """The names of a message's fields; None if it has none."""
 
@@ -146,11 +148,6 @@ class Coder(ABC):
     @abstractmethod
     def write(self, value: Any) -> bytes:
         """Encodes a program's value. The WireError names each field that does not fit."""
-
-    @cached_property
-    def ignores_classes(self) -> bool:
-        """Whether an object is written like the dict of its fields, if the schema takes that."""
-        return True
 
     @abstractmethod
     def plain(self, value: Any) -> Any:

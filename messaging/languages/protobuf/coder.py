@@ -18,6 +18,7 @@ from messaging.languages.protobuf.files import ProtoFile, with_built_in
 from messaging.languages.protobuf.shape import shape_of
 from messaging.languages.protobuf.survey import UnknownFieldSurvey
 from messaging.languages.shape import Shape, declares_more
+from messaging.languages.varints import varint
 
 
 class ProtobufCoder(Coder):
@@ -295,14 +296,7 @@ def _add_missing(value: Any, fuller: Any) -> None:
 
 
 def _zigzags(*numbers: int) -> bytes:
-    data = bytearray()
-    for number in numbers:
-        rest = number << 1
-        while rest >> 7:
-            data.append(rest & 0x7F | 0x80)
-            rest >>= 7
-        data.append(rest)
-    return bytes(data)
+    return b"".join(varint(number << 1) for number in numbers)
 
 
 def _zigzag(data: bytes, at: int) -> tuple[int, int]:

@@ -1,8 +1,8 @@
 """Encodes dictionaries as Protobuf data exactly: values that do not fit their field are refused.
 
 Each message, list and map becomes one function, which writes the bytes itself. Protobuf's library would take
-true for a number and broken base64 for bytes, and checking a value before the library gets it takes as long
-as encoding it.
+true for a number and broken base64 for bytes, and filling its messages with checked values takes several
+times as long.
 """
 
 from collections.abc import Callable, Mapping
