@@ -105,8 +105,6 @@ class Coder(ABC):
     """Whether equal values always get the same bytes."""
     takes_binary: ClassVar[bool] = False
     """Whether devices may send messages in the language's own encoding."""
-    ignores_classes = True
-    """Whether an object is written like the dict of its fields, if the schema takes that."""
     fields: list[str] | None
     """The names of a message's fields; None if it has none."""
 
@@ -148,6 +146,11 @@ class Coder(ABC):
     @abstractmethod
     def write(self, value: Any) -> bytes:
         """Encodes a program's value. The WireError names each field that does not fit."""
+
+    @cached_property
+    def ignores_classes(self) -> bool:
+        """Whether an object is written like the dict of its fields, if the schema takes that."""
+        return True
 
     @abstractmethod
     def plain(self, value: Any) -> Any:
@@ -366,22 +369,6 @@ def id_of(data: bytes | None) -> int | None:
         return None
     # Ids start at 1; a small 64-bit number, a common key, starts with zeros.
     return int.from_bytes(data[1:HEADER], "big") or None
-
-
-def referenced[S: Schema](schema: S, known: Mapping[str, S]) -> dict[str, S]:
-    """The known schemas that a schema refers to, also through others, each after its own references."""
-    schemas: dict[str, S] = {}
-    seen: set[str] = set()
-
-    def add(referring: S) -> None:
-        for name in referring.references:
-            if name in known and name not in seen:
-                seen.add(name)
-                add(known[name])
-                schemas[name] = known[name]
-
-    add(schema)
-    return schemas
 
 
 def check_payload_limits(values: int, collections: int) -> None:

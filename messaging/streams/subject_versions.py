@@ -3,7 +3,8 @@
 from dataclasses import replace
 from pathlib import Path
 
-from messaging.languages.interface import Schema, referenced
+from messaging.languages.interface import Schema
+from messaging.languages.references import referenced
 from messaging.registry.subject import Pin, Subject
 from messaging.streams import schema_history
 from messaging.streams.model import Catalogue

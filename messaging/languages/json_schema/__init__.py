@@ -6,12 +6,13 @@ from dataclasses import replace
 from typing import Any
 
 from messaging.errors import SchemaError
-from messaging.languages.interface import JSON, Language, referenced, refuse_large
+from messaging.languages.interface import JSON, Language, refuse_large
 from messaging.languages.json_schema import closing, document, forms, links
 from messaging.languages.json_schema.coder import JsonCoder, first_line
 from messaging.languages.json_schema.document import JsonFile
 from messaging.languages.json_schema.rules import SchemaFinding, compare
 from messaging.languages.json_schema.validation import check
+from messaging.languages.references import referenced
 from messaging.languages.tree import Tree
 from messaging.texts.documents import DocumentError, read_json
 from messaging.texts.mismatches import Mismatch

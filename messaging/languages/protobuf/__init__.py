@@ -8,7 +8,7 @@ from typing import Any
 from google.protobuf.descriptor_pb2 import FileDescriptorProto
 
 from messaging.errors import SchemaError
-from messaging.languages.interface import PROTOBUF, Language, referenced
+from messaging.languages.interface import PROTOBUF, Language
 from messaging.languages.protobuf import files, portability, rules
 from messaging.languages.protobuf.built_in import BUILT_IN
 from messaging.languages.protobuf.coder import ProtobufCoder
@@ -16,6 +16,7 @@ from messaging.languages.protobuf.descriptors import all_messages, without_impor
 from messaging.languages.protobuf.files import ProtoFile
 from messaging.languages.protobuf.printing import type_of
 from messaging.languages.protobuf.registry_source import compilable, with_meta_import
+from messaging.languages.references import referenced
 from messaging.languages.tree import Tree
 from messaging.texts.mismatches import Mismatch
 

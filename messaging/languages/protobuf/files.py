@@ -23,13 +23,13 @@ from messaging.languages.interface import (
     PROTOBUF,
     MissingLibraryError,
     UnknownImportError,
-    referenced,
     refuse_large,
 )
 from messaging.languages.protobuf.built_in import BUILT_IN
 from messaging.languages.protobuf.descriptors import all_fields, comparable, complete, full_name
 from messaging.languages.protobuf.printing import json_name, printed
 from messaging.languages.protobuf.registry_source import compilable, with_meta_import
+from messaging.languages.references import referenced
 
 MAX_DEPTH = 30
 """How deeply brackets may be nested."""

@@ -16,8 +16,8 @@ from messaging.languages.interface import (
     MissingLibraryError,
     Schema,
     UnknownImportError,
-    referenced,
 )
+from messaging.languages.references import referenced
 from messaging.languages.tree import Tree, by_address
 from messaging.registry.subject import Pin, Subject
 from messaging.streams.catalogue import repeated_faults, schema_paths, unnamed_files
