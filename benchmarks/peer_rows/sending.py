@@ -120,7 +120,7 @@ def _producer(bench: Bench, *, tracing: bool = False) -> Producer:
     return Producer({"bootstrap.servers": bench.brokers}, {"url": bench.registry}, tracing=tracing)
 
 
-def _serializer(sample: Sample, registry: Any) -> Callable[[Any, SerializationContext], Any]:
+def _serializer(sample: Sample, registry: Any) -> Any:
     if sample.language == "Avro":
         return AvroSerializer(registry, sample.schema, conf=_SERIALIZING)
     if sample.language == "JSON Schema":

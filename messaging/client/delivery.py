@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent import futures
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Protocol
 
 from messaging.client.errors import InvalidMessage, SettingsError, Undelivered
 from messaging.client.light_future import LightFuture
@@ -24,14 +24,25 @@ class Chain:
     """The first place in the chain whose message was refused, and not for its content."""
 
 
+class Receiver(Protocol):
+    """The poller that has passed a message to librdkafka."""
+
+    def take_report(self, delivery: Delivery, error: Any, record: Any) -> None:
+        """Completes the delivery, or sends its message again."""
+
+
 class Delivery(LightFuture[int]):
     """A future for the offset of a message that the brokers acknowledge: use `.result()` or `await`.
 
     The message is still sent if the application stops waiting.
     """
 
-    chain: Chain | None = None
-    place_in_chain = 0
+    __slots__ = (
+        *("topic", "placement", "key", "chosen_partition", "created_ms", "sent_at", "sending_thread"),
+        *("is_answered", "is_expired", "is_written", "error_code", "after_answer", "counted_in"),
+        *("chain", "place_in_chain", "receiver", "_unseen", "_is_watched"),
+    )
+    receiver: Receiver
 
     def __init__(self, topic: str, unseen: Unseen, placement: Placement = DEFAULT) -> None:
         LightFuture.__init__(self)
@@ -59,8 +70,14 @@ class Delivery(LightFuture[int]):
         """The producer's own callback for that moment."""
         self.counted_in: Counter[str] | None = None
         """Where `Unseen` counts this delivery: it failed, and nobody has read its result."""
+        self.chain: Chain | None = None
+        self.place_in_chain = 0
         self._unseen = unseen
         self._is_watched = False
+
+    def __call__(self, error: Any, record: Any) -> None:
+        """Takes librdkafka's report. Another callback would be one more object for the garbage collector."""
+        self.receiver.take_report(self, error, record)
 
     def result(self, timeout: float | None = None) -> int:
         """Waits for the offset. Raises the error of a refused message, or TimeoutError after `timeout`."""
@@ -93,19 +110,19 @@ class Delivery(LightFuture[int]):
     def set_result(self, result: int) -> None:
         """Completes the delivery with an offset. Only the producer calls this."""
         self.is_written = True
-        try:
-            if not self.is_expired:
-                self._finish(result, None)
-        finally:
-            self._note_answer()
+        if not self.is_expired:
+            self._finish(result, None)
+        self.is_answered = True
+        if self.after_answer:
+            self.after_answer(self)
 
     def refuse(self, error: Exception) -> None:
         """Completes the delivery with an error. Only the producer calls this."""
-        try:
-            if not self.is_expired:
-                self._fail(error)
-        finally:
-            self._note_answer()
+        if not self.is_expired:
+            self._fail(error)
+        self.is_answered = True
+        if self.after_answer:
+            self.after_answer(self)
 
     def expire(self, error: Exception) -> None:
         """Completes the delivery with an error before its answer. Only the producer calls this."""
@@ -140,12 +157,6 @@ class Delivery(LightFuture[int]):
         # Only now: a consumer that joins it to a chain meanwhile looks at the error afterwards.
         if self.chain and not self.is_behind_gap and not isinstance(error, InvalidMessage):
             self.chain.broken_at = self.place_in_chain
-
-    def _note_answer(self) -> None:
-        self.is_answered = True
-        if callback := self.after_answer:
-            self.after_answer = None
-            callback(self)
 
     def _stop_watching(self) -> None:
         if not self._is_done:

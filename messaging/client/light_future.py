@@ -22,14 +22,15 @@ log = logging.getLogger("concurrent.futures")
 class LightFuture[Result](Future[Result]):
     """Cannot be cancelled. `Future`'s own state is made when `futures.wait` or a blocking call needs it."""
 
+    __slots__ = ("_callbacks", "_is_done", "_is_waited_for", "_value", "error")
     _state = PENDING
+    _value: Result
 
     def __init__(self) -> None:
-        self._value: Result = None  # type: ignore[assignment]
-        """Set here, too: a later attribute would cost each future a dict of its own."""
         self._is_done = False
         self._is_waited_for = False
-        self._callbacks: list[Callable[[Any], object]] = []
+        self._callbacks: list[Callable[[Any], object]] | None = None
+        """Most futures need no list, and each would be one more object for the garbage collector."""
         self.error: BaseException | None = None
         """What it has failed with, if it is done."""
 
@@ -59,15 +60,16 @@ class LightFuture[Result](Future[Result]):
 
     def add_done_callback(self, fn: Callable[[Self], object]) -> None:
         """Calls a function with this future once it is done, which may be at once."""
-        self._callbacks.append(fn)
+        callbacks = self._callbacks = vars(self).setdefault("_only_list", [])  # threads may add at once
+        callbacks.append(fn)
         if self._is_done:
             try:
-                self._callbacks.remove(fn)
+                callbacks.remove(fn)
             except ValueError:  # the completing thread has taken it
                 return
             if self._is_waited_for:
                 self._wake_threads()
-            self._call(fn)
+            self._call(fn, Exception)
 
     def __await__(self) -> Generator[Any, None, Result]:
         """Waits for the result in an event loop."""
@@ -100,12 +102,12 @@ class LightFuture[Result](Future[Result]):
                 callback = self._callbacks.pop(0)
             except IndexError:  # the adding thread has taken it back
                 return
-            self._call(callback)
+            self._call(callback, BaseException)  # `sys.exit` must not end the completing thread
 
-    def _call(self, callback: Callable[[Self], object]) -> None:
+    def _call(self, callback: Callable[[Self], object], logged: type[BaseException]) -> None:
         try:
             callback(self)
-        except Exception:
+        except logged:
             log.exception("exception calling callback for %r", self)
 
     @cached_property

@@ -12,7 +12,7 @@ from functools import partial
 from types import TracebackType
 from typing import Any, Never, Self, overload
 
-from messaging.client import placement, results, settings
+from messaging.client import results, settings
 from messaging.client.codec import Codec
 from messaging.client.delivery import Delivery, Unseen, undelivered, wait_for
 from messaging.client.errors import SettingsError, Unavailable
@@ -22,7 +22,7 @@ from messaging.client.handles import Given, Readable, StreamHandle, name_of
 from messaging.client.letters import Headers
 from messaging.client.other_versions import WouldBlock
 from messaging.client.pacing.pacer import Pacer
-from messaging.client.placement import Timestamp
+from messaging.client.placement import DEFAULT, Timestamp, checked
 from messaging.client.send_arguments import GivenHeaders, argument_error, copied, injected, no_headers, pairs
 from messaging.client.sending.poller import Poller
 from messaging.client.sending.postponed import Postponed
@@ -161,7 +161,10 @@ class Producer:
             codec, topic = self._codec_of(topic), topic.name
         if misplaced or unknown or not isinstance(topic, str):
             raise argument_error(_SEND, topic, misplaced, unknown)
-        delivery = self._new_delivery(topic, partition, timestamp)
+        if self._is_closed or not self._origin.mark[0]:
+            self._check()
+        place = DEFAULT if partition is None and timestamp is None else checked(topic, partition, timestamp)
+        delivery = Delivery(topic, self._unseen, place)
         headers = pairs(headers) if headers else []
         if self._traced:
             return self._traced(topic, headers, partial(self._send, codec, delivery, value, key))
@@ -175,11 +178,13 @@ class Producer:
     def _send(self, codec: _Codec, delivery: Delivery, value: Any, key: Any, headers: Headers) -> Delivery:
         if self._inject is not no_headers:
             headers = injected(self._inject, headers)
-        if not in_event_loop() or codec.knows(delivery.topic):
+        while not in_event_loop() or codec.knows(delivery.topic):
             try:
-                data, key_data = self._encode(codec, delivery, value, key)
+                data, key_data = codec.write(delivery.topic, value, key)
             except WouldBlock:
-                pass
+                break
+            except UnreachableError as error:
+                self._wait_for_registry(delivery, error)
             else:
                 return self._write(delivery, data, key_data, headers)
         copies = deepcopy((value, key))  # the caller may change the value before it is encoded
@@ -201,7 +206,10 @@ class Producer:
             topic = name_of(topic)
         if unknown or not (isinstance(topic, str) and isinstance(value, _BYTES) and isinstance(key, _BYTES)):
             raise argument_error(_SEND_BYTES, topic, (), unknown)
-        delivery = self._new_delivery(topic, partition, timestamp)
+        if self._is_closed or not self._origin.mark[0]:
+            self._check()
+        place = DEFAULT if partition is None and timestamp is None else checked(topic, partition, timestamp)
+        delivery = Delivery(topic, self._unseen, place)
         if type(value) is not bytes or type(key) is not bytes:
             value, key = copied(value), copied(key)
         headers = pairs(headers) if headers else []
@@ -307,13 +315,6 @@ class Producer:
         if self._is_closed:
             raise SettingsError("this producer is closed: make another one")
 
-    def _new_delivery(self, topic: str, partition: int | None, timestamp: Timestamp | None) -> Delivery:
-        if self._is_closed or not self._origin.mark[0]:
-            self._check()
-        if partition is None and timestamp is None:
-            return Delivery(topic, self._unseen)
-        return Delivery(topic, self._unseen, placement.checked(topic, partition, timestamp))
-
     def _write(
         self, delivery: Delivery, value: bytes | None, key: bytes | None, headers: Headers
     ) -> Delivery:
@@ -348,10 +349,13 @@ class Producer:
             try:
                 return codec.write(delivery.topic, value, key)
             except UnreachableError as error:
-                if time.monotonic() + PAUSE_SECONDS > delivery.sent_at + self._delivery_seconds:
-                    raise
-                log.warning("waiting for the schema of %s: %s", delivery.topic, error)
-            time.sleep(PAUSE_SECONDS)
+                self._wait_for_registry(delivery, error)
+
+    def _wait_for_registry(self, delivery: Delivery, error: UnreachableError) -> None:
+        if time.monotonic() + PAUSE_SECONDS > delivery.sent_at + self._delivery_seconds:
+            raise error
+        log.warning("waiting for the schema of %s: %s", delivery.topic, error)
+        time.sleep(PAUSE_SECONDS)
 
 
 def _traced_sender(

@@ -14,7 +14,6 @@ import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from types import MethodType
 from typing import Any
 
 import confluent_kafka
@@ -87,7 +86,6 @@ class Poller:
         self._screens: dict[str, Screen] = {}
         self._single: Poller | None = None
         """Sends each message in its own batch."""
-        self._bound_on_report = self._on_report  # once, and not for each message
         self._closing = threading.Event()
         self._thread = ReportingThread(target=self._run, name="messaging-deliveries", daemon=True)
         self._thread.start()
@@ -189,15 +187,15 @@ class Poller:
             self._refuse(Outgoing(delivery, value, key, headers), KafkaError(_TIMED_OUT))
             return True
         place = delivery.placement
-        on_report = MethodType(self._bound_on_report, delivery)  # like `partial`, at a fraction of its cost
+        delivery.receiver = self
         try:
             self._producer.produce(  # without keywords, which would make the call half as costly again
                 delivery.topic,
                 value,
                 key,
                 delivery.chosen_partition if place.partition is None else place.partition,
-                on_report,
-                on_report,  # as `on_delivery`, its other name
+                delivery,  # as `callback`
+                delivery,  # as `on_delivery`, its other name
                 place.timestamp or delivery.created_ms,
                 headers or None,
             )
@@ -338,11 +336,10 @@ class Poller:
         for delivery in tuple(self._unanswered):
             if delivery.sent_at < latest and not delivery.is_expired:
                 reason = refusals.of_message(KafkaError(_TIMED_OUT), delivery, None, None, self._kafka)
-                with self._turns.lock:
-                    self._complete(delivery, Delivery.expire, reason)
+                self._fail(delivery, Delivery.expire, reason)
 
-    def _on_report(self, delivery: Delivery, error: Any, record: Any) -> None:
-        """Must not raise, because an exception ends librdkafka's poll."""
+    def take_report(self, delivery: Delivery, error: Any, record: Any) -> None:
+        """Takes librdkafka's report. Must not raise, because an exception ends librdkafka's poll."""
         if self._turns.holder is not self:
             self._turns.begin(self)
         if self._credit and (error is None or error.code() > 0):  # Kafka has answered
@@ -359,7 +356,8 @@ class Poller:
             # librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
             self._refuse(Outgoing(delivery, None, None, None), KafkaError(_TIMED_OUT))
             return
-        self._complete(delivery, Delivery.set_result, offset)
+        delivery.set_result(offset)
+        self._unanswered.pop(delivery, None)
 
     def _is_returned(self, code: int) -> bool:
         """Whether a message with this error may yet be written by the next producer."""
@@ -375,21 +373,16 @@ class Poller:
         else:
             delivery.error_code = error.code()
             reason = refusals.of_message(error, delivery, message.value, message.key, self._kafka)
+        self._fail(delivery, Delivery.refuse, reason)
+
+    def _fail(
+        self, delivery: Delivery, method: Callable[[Delivery, Exception], None], reason: Exception
+    ) -> None:
         # A sender must not wait for the lock: its holder may be a callback that waits to send.
         with self._turns.lock if in_reporting_thread() else nullcontext():
-            self._complete(delivery, Delivery.refuse, reason)
-
-    def _complete[Result](
-        self, delivery: Delivery, method: Callable[[Delivery, Result], None], result: Result
-    ) -> None:
-        """Calls a method that runs the application's callbacks."""
-        try:
-            method(delivery, result)
-        except BaseException:
-            log.exception("the report on a message for %s failed", delivery.topic)
-        finally:
-            if delivery.error is not None and delivery.is_gap:  # librdkafka must give back those behind it
+            method(delivery, reason)
+            if delivery.is_gap:  # librdkafka must give back those behind it
                 self._gap_at = time.monotonic()
                 self._give_up_producer()
-            if delivery.is_answered:
-                self._unanswered.pop(delivery, None)
+        if delivery.is_answered:
+            self._unanswered.pop(delivery, None)

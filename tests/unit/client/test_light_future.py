@@ -5,6 +5,7 @@ import itertools
 import sys
 import threading
 from concurrent import futures
+from functools import partial
 
 import pytest
 
@@ -82,9 +83,18 @@ def test_the_functions_of_concurrent_futures_tell_results_errors_and_pending_fut
         written.set_result(2)
 
 
+def test_two_threads_keep_their_callbacks_at_whichever_line_they_meet():
+    for step in range(3):
+        future, results = LightFuture(), []
+        add = partial(with_callback, future, results)
+        assert interleaved(step, add, add)
+        future.set_result(7)
+        assert results == [7, 7], step
+
+
 def test_callbacks_run_in_their_order_also_after_one_has_failed(caplog):
     future, calls = LightFuture(), []
-    for callback in (lambda _: calls.append(1), lambda _: 1 / 0, lambda _: calls.append(2)):
+    for callback in (lambda _: calls.append(1), lambda _: 1 / 0, sys.exit, lambda _: calls.append(2)):
         future.add_done_callback(callback)
 
     future.set_result(0)
