@@ -1,22 +1,19 @@
-"""Both consumers with `concurrency=64` on one partition with 1,000 keys, and their speed without it.
+"""Both consumers with `concurrency=64` on one partition with 1,000 keys.
 
 Needs a running development platform, node and npm. It creates streams of its own, and removes them.
 """
 
 import argparse
 import json
-import os
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
 from typing import Any
 
 from rich.console import Console
 
-from benchmarks.earlier import build_earlier_clients
 from benchmarks.figures import Figures
 from messaging.client import Producer
 from tests.support import harness
@@ -40,46 +37,28 @@ def main() -> None:
     """Measures as many rounds as asked for and prints the table."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rounds", type=int, default=3, help="how often each figure is measured")
-    parser.add_argument("--backlog", type=int, default=200_000, help="messages for the empty handler")
+    parser.add_argument("--backlog", type=int, default=10_000, help="how many messages a round measures")
     parser.add_argument("--seconds", type=float, default=15, help="how long the waits are measured")
     parser.add_argument("--port-offset", type=int, default=0, help="that of the platform")
-    parser.add_argument("--against", default="", help="a commit whose clients run the empty handler, too")
     options = parser.parse_args()
     addresses = f"127.0.0.1:{9092 + options.port_offset}", f"http://127.0.0.1:{8081 + options.port_offset}"
     figures = Figures()
     build_node_client()
-    with tempfile.TemporaryDirectory() as folder, Stream(*addresses) as stream:
-        checkouts = {"this": harness.ROOT}
-        if options.against:
-            checkouts[options.against] = Path(folder, "earlier")
-            build_earlier_clients(options.against, checkouts[options.against])
-        _write(stream, options.backlog)
+    with Stream(*addresses) as stream:
+        _write(stream, options.backlog * 2)
         for _ in range(options.rounds):
             for name in READERS:
-                _read_backlog(figures, name, stream, options.backlog, checkouts)
+                _read_backlog(figures, name, stream, options.backlog)
                 with Stream(*addresses) as live:
                     wait = _wait_of_good(name, live, options.seconds)
-                figures.note(f"{name}, 1 % fail: p99 wait of the others, s", wait, "this")
+                figures.note(f"{name}, 1 % fail: p99 wait of the others, s", wait)
     Console(width=160).print(figures.table())
 
 
-def _read_backlog(
-    figures: Figures, name: str, stream: Stream, backlog: int, checkouts: dict[str, Path]
-) -> None:
-    count = backlog // 20
+def _read_backlog(figures: Figures, name: str, stream: Stream, count: int) -> None:
     slow = _result(_reader(name, stream, skip=count // 10, last=count // 10 + count, **SLOW))
-    figures.note(f"{name}, 50 ms, 64 at once: messages/s", count / slow["seconds"], "this")
-    figures.note(
-        f"{name}, 50 ms, 64 at once: µs of a processor a message", slow["busy"] / count * 1e6, "this"
-    )
-    if READERS[name][1]:
-        return
-    skip = backlog // 10
-    for side, checkout in checkouts.items():
-        empty = _result(_reader(name, stream, checkout, skip=skip, last=backlog - 1))
-        figures.note(
-            f"{name}, empty handler, no option: messages/s", (backlog - skip) / empty["seconds"], side
-        )
+    figures.note(f"{name}, 50 ms, 64 at once: messages/s", count / slow["seconds"])
+    figures.note(f"{name}, 50 ms, 64 at once: µs of a processor a message", slow["busy"] / count * 1e6)
 
 
 def _wait_of_good(name: str, stream: Stream, seconds: float) -> float:
@@ -90,7 +69,7 @@ def _wait_of_good(name: str, stream: Stream, seconds: float) -> float:
     return float(statistics.quantiles(_result(reader)["waits"], n=100)[-1])
 
 
-def _reader(name: str, stream: Stream, checkout: Path = harness.ROOT, **own: Any) -> subprocess.Popen[str]:
+def _reader(name: str, stream: Stream, **own: Any) -> subprocess.Popen[str]:
     command, of_reader = READERS[name]
     job = {"seconds": 0, "options": {}, "isAsync": False, "measuresWaits": False, **of_reader, **own}
     job |= {
@@ -98,10 +77,7 @@ def _reader(name: str, stream: Stream, checkout: Path = harness.ROOT, **own: Any
         "kafka": {"bootstrap.servers": stream.brokers},
         "registry": {"url": stream.registry},
     }
-    variables = os.environ | {"PYTHONPATH": str(checkout)}
-    return subprocess.Popen(
-        [*command, json.dumps(job)], cwd=checkout, env=variables, stdout=subprocess.PIPE, text=True
-    )
+    return subprocess.Popen([*command, json.dumps(job)], cwd=harness.ROOT, stdout=subprocess.PIPE, text=True)
 
 
 def _result(reader: subprocess.Popen[str]) -> dict[str, Any]:

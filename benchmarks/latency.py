@@ -9,7 +9,8 @@ import argparse
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -131,6 +132,16 @@ def one_round(bench: Bench, cases: Sequence[Case], earlier: Mapping[str, Writer]
             bench.resize_pools(pools)
 
 
+@contextmanager
+def production_with_slow_syncs(folder: Path) -> Iterator[Workspace]:
+    """A production of its own, whose brokers `slow_sync.delay` can slow down."""
+    environment = {"PULUMI_CONFIG_PASSPHRASE": "of a benchmark"}
+    name = f"b{int(time.time()) % 100000}"
+    with harness.new_workspace(folder, name, stack="prod", environment=environment) as workspace:
+        _deploy(workspace)
+        yield workspace
+
+
 def _deploy(workspace: Workspace) -> None:
     workspace.configure("docker.freeDisk", "2g")
     workspace.change_settings("monitoring", {"enabled": False})
@@ -160,10 +171,7 @@ def main() -> None:
         if options.against:
             build_earlier_clients(options.against, Path(folder, "earlier"))
             earlier = clients_in(Path(folder, "earlier"), f" of {options.against}")
-        environment = {"PULUMI_CONFIG_PASSPHRASE": "of a benchmark"}
-        name = f"b{int(time.time()) % 100000}"
-        with harness.new_workspace(Path(folder), name, stack="prod", environment=environment) as workspace:
-            _deploy(workspace)
+        with production_with_slow_syncs(Path(folder)) as workspace:
             bench = Bench(workspace, options.seconds)
             clients = clients_in(harness.ROOT)
             bench.run(clients["Python"], Case(0, 60), partial(time.sleep, options.warm_up))

@@ -17,8 +17,8 @@ from pathlib import Path
 import psycopg
 from rich.console import Console
 
-from benchmarks.clients import write_readings
 from benchmarks.figures import Figures
+from messaging.client import Producer
 from tests.runner import needs
 from tests.support import backends, examples, harness
 from tests.support.course import Stream, build_node_client
@@ -49,7 +49,7 @@ def main() -> int:
         server = stack.enter_context(backends.postgres_server(fsync=True))
         example = examples.copy("postgres", folder)
         # More than is measured: the last batches of a stream wait for messages that never come.
-        write_readings(stream, options.rows * 5 // 4)
+        _write_readings(stream, options.rows * 5 // 4)
         for _ in range(options.rounds):
             for language, command in WRITERS.items():
                 results = {
@@ -92,6 +92,14 @@ def _note(figures: Figures, language: str, results: dict[str, dict[str, float]])
         figures.note(f"{language}: µs of the client's processor a row", result["busy"], side)
     share = results["batches"]["rate"] / results["bare"]["rate"]
     figures.note(f"{language}: rows/s as a share of the bare loop's", share, "batches")
+
+
+def _write_readings(stream: Stream, records: int) -> None:
+    reading = {"value": 21.5, "unit": "celsius", "metadata": {"floor": "2"}}
+    with Producer({"bootstrap.servers": stream.brokers}, {"url": stream.registry}) as producer:
+        for number in range(records):
+            key = {"sensor_id": f"sensor-{number % 97}", "timestamp": 1_797_720_000_000 + number}
+            producer.send(stream.name, reading | key)
 
 
 if __name__ == "__main__":

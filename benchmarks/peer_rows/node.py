@@ -89,6 +89,23 @@ def _row(bench: Bench, sample: Sample, **options: Any) -> Iterator[Sides]:
             yield Sides(ours, theirs, "our plain consumer" if is_by_key else _PEER)
 
 
+@contextmanager
+def _forwarding(bench: Bench) -> Iterator[Sides]:
+    messages = bench.scaled(SMALL.messages // 2)
+    _installed()
+    with (
+        bench.stream(SMALL, partitions=1, messages=messages) as source,
+        bench.stream(SMALL, partitions=1) as target,
+    ):
+
+        def forward(**options: int) -> float:
+            job = {"brokers": bench.brokers, "source": source, "target": target, "messages": messages}
+            program = Path(__file__).with_name("node_forwarding.js")
+            return float(subprocess.check_output(["node", program, json.dumps(job | options)]))
+
+        yield Sides(forward, partial(forward, batchSize=500), "our batches of 500")
+
+
 def _rows() -> Iterator[tuple[str, Row]]:
     for title, task in (("send", "send"), ("consumer", "consume")):
         for sample in SAMPLES:
@@ -96,6 +113,7 @@ def _rows() -> Iterator[tuple[str, Row]]:
         yield f"{title} by a handle, {SMALL}", partial(_row, sample=SMALL, task=task, byHandle=True)
         yield f"{title} with tracing, {SMALL}", partial(_row, sample=SMALL, task=task, tracing=True)
     yield f"concurrency 64, {SMALL}", partial(_row, sample=SMALL, task="consume", concurrency=64)
+    yield "forwarding, time on the clock", _forwarding
     yield f"Table, {SMALL}", partial(_row, sample=SMALL, task="table")
 
 

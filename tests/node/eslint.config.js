@@ -10,8 +10,6 @@ const typescript = require("typescript-eslint");
 const GENERATED = [".*/", "build/", "**/node_modules*/", "clients/*/build/", "clients/node/dist/", "clients/node/librdkafka/build/"];
 /** Written before there was a linter. Take a file off the list when it is clean, and add none. */
 const NOT_LINTED = [
-  "benchmarks/languages.js",
-  "benchmarks/reader.js",
   "clients/node/librdkafka/install.js",
   "clients/node/prepare.js",
   "clients/node/src/login/authorities.ts",

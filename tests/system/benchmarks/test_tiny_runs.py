@@ -12,15 +12,14 @@ import pytest
 from tests.support.harness import ROOT
 
 ON_A_RUNNING_PLATFORM = {
-    "concurrency": "--rounds 1 --backlog 2000 --seconds 0.1",
+    "concurrency": "--rounds 1 --backlog 100 --seconds 0.1",
     "in_flight": "--rounds 1 --seconds 0.1 --bursts 100",
-    "languages": "--rounds 1 --records 100",
     "message_size": "--seconds 0.1",
+    "peers": "--rounds 1 --scale 0 --only (?i)consumer.by|send.by.a|topic.consume",
     "table": "--rounds 1 --keys 100",
 }
 ON_THEIR_OWN_DEVELOPMENT_PLATFORM = {
     "bridge": "--rounds 1 --backlog 500 --devices 20 --each 1",
-    "clients": "--rounds 1 --records 1000 --seconds 1",
     "command_line": "--rounds 1 --records 1000 --starts 1",
     "continuous_backup": "--records 1000 --seconds 1 --topics 1",
     "postgres": "--rounds 1 --rows 10000",
@@ -43,7 +42,7 @@ TINY = ON_A_RUNNING_PLATFORM | ON_THEIR_OWN_DEVELOPMENT_PLATFORM | ON_THE_WHOLE_
 BENCHMARKS = sorted(
     file.stem
     for file in (ROOT / "benchmarks").glob("*.py")
-    if re.search(r"(?ms)\.table\(\).*^if __name__", file.read_text())
+    if re.search(r"(?ms)Console\(.*^if __name__", file.read_text())
 )
 """The programs that print a table; the other modules are their parts."""
 
