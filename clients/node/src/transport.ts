@@ -1,7 +1,5 @@
 /** The interface of a Kafka client; `reader.ts` and `writer.ts` implement it with librdkafka. */
 
-import type { Lead } from "./consuming/forwarding";
-
 /** By librdkafka's names, such as `bootstrap.servers`. */
 export type Settings = Record<string, unknown>;
 export interface KafkaError extends Error {
@@ -34,26 +32,6 @@ export interface Rec extends Outgoing {
   offset: number;
   /** Milliseconds since 1970. */
   timestamp: number;
-}
-
-/**
- * Processes a record, and says whether the next may follow; `gone` ends all waiting. The record is done, unless it has
- * joined the partition's `lead`. Without a record, it finishes those of the lead.
- */
-export type Take = (record: Rec | undefined, gone: AbortSignal, lead: Lead) => boolean | Promise<boolean>;
-
-/** The same for batches; `finish` notes the parts that are done before the whole is. */
-export interface TakeBatches {
-  size: number;
-  waitMs: number;
-  take(records: Rec[], gone: AbortSignal, finish: (part: Rec[]) => void): Promise<boolean>;
-}
-
-export interface Reader {
-  /** Gives each record of these topics to `take`, those of a partition in their order, until `stop`. */
-  run(topics: string[], take: Take | TakeBatches): Promise<void>;
-  /** Ends after the records at hand. */
-  stop(): Promise<void>;
 }
 
 export interface Writer {

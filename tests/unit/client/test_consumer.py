@@ -1,6 +1,8 @@
 """A consumer skips no message, repeats as few as it can, and says why if it cannot continue."""
 
 import asyncio
+import contextvars
+import hashlib
 import math
 import os
 import signal
@@ -74,6 +76,35 @@ def test_run_names_group_and_user_if_group_authorization_fails(make_consumer, br
 
     for part in (topic, "alerting", "alerting-"):
         assert part in str(refused.value)
+
+
+def test_async_calls_that_never_suspend_keep_order_and_contexts_and_leave_the_loop_to_others(
+    start, send_keys
+):
+    count = 300
+    send_keys([b"one"] * count)
+    of_message = contextvars.ContextVar("of_message", default=None)
+    calls, ticks = [], []
+
+    async def handle(message):
+        calls.append((message.offset, message.attempt, of_message.get()))
+        of_message.set(message.offset)
+        hashlib.pbkdf2_hmac("sha256", b"work", b"", 1000)
+        if (message.offset, message.attempt) == (7, 1):
+            raise ValueError
+
+    async def run(consumer):
+        running = asyncio.create_task(consumer.run_async())
+        while len(calls) <= count and not running.done():
+            ticks.append(len(calls))
+            await asyncio.sleep(0)
+        consumer.stop()
+        await running
+
+    start(handle, run=lambda consumer: asyncio.run(run(consumer)))[1].result(60)
+
+    assert calls == sorted([(7, 2, None), *((offset, 1, None) for offset in range(count))])
+    assert len({*ticks}) > 10
 
 
 @contextmanager

@@ -6,7 +6,9 @@ import queue
 import random
 import subprocess
 import threading
+import time
 from concurrent.futures import Future
+from unittest import mock
 
 import pytest
 
@@ -19,6 +21,7 @@ from messaging.client.results import Caller
 from messaging.client.rules import Rules
 from messaging.client.steps import Work
 from messaging.client.testing.messages import FakeRecord
+from tests.fakes.client_brokers import Broker
 from tests.support import harness, seeds
 from tests.support.course import build_node_client
 from tests.support.harness import wait_for
@@ -226,6 +229,37 @@ def test_one_key_is_forwarded_in_order_although_kafka_refuses_a_batch(
 
     assert first_copies(broker, target) == [*range(count)]
     assert most_under_way == 10
+
+
+def test_no_message_gets_past_one_that_has_timed_out(start, broker, topic, send_keys):
+    """The target comes back as soon as the first delivery has failed, with the later ones still waiting."""
+    count = 40
+    send_keys([b"one"] * count)
+    target = Broker()
+    target.create(topic)
+    deliveries = {}
+
+    def forward(message):
+        is_first_of_outage = message.offset == count // 2 and message.offset not in deliveries
+        if is_first_of_outage:
+            deliveries[message.offset - 1].result(10)
+            target.stop()
+        deliveries[message.offset] = delivery = producer.send_bytes(topic, b"%d" % message.offset, b"one")
+        if is_first_of_outage:
+            delivery.add_done_callback(lambda _: target.start())
+            wait_for(lambda: time.monotonic() > delivery.sent_at + 1, "a later timeout for the others")
+        return delivery
+
+    with (
+        mock.patch.object(forwarding, "LEAD_SECONDS", 600),
+        Producer(target.kafka | {"delivery.timeout.ms": 2000, "request.timeout.ms": 1000}) as producer,
+    ):
+        consumer, running = start(forward)
+        wait_for(lambda: deliveries[count - 1].is_written and deliveries[count // 2].is_written, "the end")
+        consumer.stop()
+        running.result(20)
+
+    assert first_copies(target, topic) == [*range(count)]
 
 
 @harness.needs("node", "npm")

@@ -2,7 +2,8 @@
 
 import { RegistryError } from "../errors";
 import type { KeyedPartition } from "./keyedPartition";
-import type { Failure, Processor } from "../consuming/processor";
+import type { Failure } from "../consuming/attempt";
+import type { Processor } from "../consuming/processor";
 import { keysPerNote, MOST_KEYS } from "./progressNote";
 import { type Job, Schedule } from "./schedule";
 import type { Throttle } from "./throttle";

@@ -7,7 +7,7 @@
 
 import { deliveriesOf } from "../deliveries";
 import type { Chain, Pending } from "../sending/pending";
-import type { Attempt } from "./processor";
+import type { Attempt } from "./attempt";
 import type { Rec } from "../transport";
 
 const MOST_CALLS = 2000;

@@ -7,7 +7,7 @@ import type { DamageGate } from "./damage";
 import { Lead } from "./forwarding";
 import type { TopicPartition } from "../librdkafka";
 import { Signal } from "./signal";
-import type { Rec, Take, TakeBatches } from "../transport";
+import type { Rec } from "../transport";
 
 /** Milliseconds that all partitions may take before other work of the process gets its turn. */
 const TURN_MS = 50;
@@ -17,6 +17,19 @@ const OVERHEAD = 4_000;
 const BATCH_OVERHEAD = 1_000_000;
 /** Bytes that may wait in a partition before no more are fetched for it. */
 const MOST_HELD = 8_000_000;
+
+/**
+ * Processes a record, and says whether the next may follow; `gone` ends all waiting. The record is done, unless it has
+ * joined the partition's `lead`. Without a record, it finishes those of the lead.
+ */
+export type Take = (record: Rec | undefined, gone: AbortSignal, lead: Lead) => boolean | Promise<boolean>;
+
+/** The same for batches; `finish` notes the parts that are done before the whole is. */
+export interface TakeBatches {
+  size: number;
+  waitMs: number;
+  take(records: Rec[], gone: AbortSignal, finish: (part: Rec[]) => void): Promise<boolean>;
+}
 
 /** An assigned partition, as the reader sees it. */
 export interface AssignedPartition {

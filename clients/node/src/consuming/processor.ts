@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 
+import type { Attempt, Failure } from "./attempt";
 import type { Breaker } from "./breaker";
 import { deliveriesOf, marked, withMarks } from "../deliveries";
 import { BrokenTable, Fatal, InvalidMessage, RegistryError, SettingsError } from "../errors";
@@ -40,15 +41,6 @@ export type Work = Handling &
     group: string;
   };
 
-export interface Failure {
-  error: unknown;
-  isOutage: boolean;
-  /** The error that makes it an outage. */
-  outage: unknown;
-  /** The index of the record that could not be decoded; undefined if the handler failed. */
-  unread: number | undefined;
-}
-
 /** What has happened to a message or a batch so far. */
 export interface Tries {
   attempt: number;
@@ -66,8 +58,6 @@ interface Repeat {
   /** Whether it waits for the end of an outage, which costs no attempt. */
   isWaiting: boolean;
 }
-
-export type Attempt = Failure | undefined | Promise<Failure | undefined>;
 
 export class Processor {
   constructor(private readonly work: Work) {}

@@ -18,7 +18,7 @@ import * as librdkafka from "../librdkafka";
 import type { KafkaConsumer, Log, TopicPartition } from "../librdkafka";
 import { LogEnds } from "./logEnds";
 import { NotingCommits } from "../byKey/notingCommits";
-import { type AssignedPartition, Partition } from "./partition";
+import { type AssignedPartition, Partition, type Take, type TakeBatches } from "./partition";
 import type { Progress } from "../byKey/progressNote";
 import { recreatedTopic, withTopicLog } from "./recreatedTopics";
 import { hiddenTopics, refusedConsumer } from "../refusals";
@@ -26,7 +26,7 @@ import { Scheduler } from "../byKey/scheduler";
 import { Signal } from "./signal";
 import { startsAtBeginning } from "./startOffsets";
 import { endsBefore, LEAVE_MS, STOP_MS } from "./stopping";
-import type { KafkaError, Reader, Settings, Take, TakeBatches } from "../transport";
+import type { KafkaError, Settings } from "../transport";
 import { UnassignedWatcher } from "./unassigned";
 
 const REVOKE_PARTITIONS = -174;
@@ -45,7 +45,7 @@ const LAST_CHANGE_MS = 50;
 const SETTLE_MS = 4_500;
 const SETTLE_TURN_MS = 20;
 
-export class LibrdkafkaReader implements Reader {
+export class LibrdkafkaReader {
   /** When a stop ends, whatever it waits for; a time of `performance.now`. */
   deadline = Infinity;
   /** Whether the stop has left a handler or a request hanging. */
@@ -172,6 +172,7 @@ export class LibrdkafkaReader implements Reader {
     );
   }
 
+  /** Gives each record of these topics to `take`, those of a partition in their order, until `stop`. */
   async run(topics: string[], take: Take | TakeBatches | Scheduler): Promise<void> {
     if (take instanceof Scheduler) this.#assignment.notes = new NotingCommits(this.#commitIntervalMs, this.log);
     this.#take = take;

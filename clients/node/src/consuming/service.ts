@@ -13,6 +13,7 @@ import { Unusable } from "../language";
 import { queuesOf, streamOf } from "../letters";
 import { notLike, notOptions, notText, tooMany } from "../mistakes";
 import { type BatchHandler, type Handler, type Handling, Processor, type Work } from "./processor";
+import type { Take, TakeBatches } from "./partition";
 import { LibrdkafkaReader } from "./reader";
 import { Reading } from "./reading";
 import { IF_DELETED, UNLESS_RECOVERING } from "../refusals";
@@ -26,7 +27,7 @@ import { nameOf, notStream, type Stream } from "../streamHandle";
 import type { MessageOf } from "./message";
 import { Throttle } from "../byKey/throttle";
 import { loadTracing, tracedIf } from "../tracing";
-import type { Settings, Take, TakeBatches } from "../transport";
+import type { Settings } from "../transport";
 import { LibrdkafkaWriter } from "../sending/writer";
 
 /** What a registry answers to a login that it refuses. */
