@@ -22,8 +22,8 @@ _ROOT = Path(__file__).parents[2]
 _PEER = "kafka-javascript, schemaregistry"
 _DISTINCT_VALUES = 1000
 _TRACEPARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-_TRACED_MESSAGES = 30_000
-_WIDE_MESSAGES = 5000
+_MESSAGES = {"small": 40_000, "wide": 8000}
+_TRACED_MESSAGES = 15_000
 
 
 @cache
@@ -67,8 +67,7 @@ def _fill(bench: Bench, topic: str, sample: Sample, messages: int, options: dict
 @contextmanager
 def _row(bench: Bench, sample: Sample, **options: Any) -> Iterator[Sides]:
     """`options` have the `task`, and may have `byHandle`, `tracing` or `concurrency`."""
-    full_size = sample.messages if sample.size == "small" else _WIDE_MESSAGES
-    messages = bench.scaled(_TRACED_MESSAGES if options.get("tracing") else full_size)
+    messages = bench.scaled(_TRACED_MESSAGES if options.get("tracing") else _MESSAGES[sample.size])
     schema = languages.of_text(sample.schema).read(sample.schema)
     with bench.stream(sample) as topic:
         if options["task"] != "send":

@@ -16,6 +16,7 @@ message Main {
   optional bytes salt = 8 [default = "ab"];
   repeated Inner items = 9;
   optional Needy needy = 10;
+  optional int32 far = 536870911;
 }
 message Inner { optional int32 low = 1; optional int32 high = 2; optional Inner next = 3; }
 message Needy { required int32 id = 1; }
@@ -39,6 +40,10 @@ test("a list may be packed in part", () => {
 
 test("a map's entry may lack its key or its value", () => {
   assert.deepEqual(read("2a030a0161 2a0412020801 2a030a0162").named, { a: inner(), "": inner(1), b: inner() });
+});
+
+test("a field may have the highest number", () => {
+  assert.equal(main.read(main.write({ far: 7 }), main).far, 7);
 });
 
 test("a group is written and read", () => {

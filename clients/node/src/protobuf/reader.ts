@@ -6,7 +6,7 @@ import { FeatureSet_FieldPresence as Presence, isWrapperDesc, type Struct, type 
 
 import { whole } from "../avro/binary";
 import { classWith, setOwn } from "../values";
-import { SCALARS, scalarOf, wireTypeOf } from "./scalars";
+import { type Scalar, SCALARS, scalarOf, wireTypeOf } from "./scalars";
 import { hasJsonNotation } from "./wellKnown";
 
 /** As in Protobuf's own parsers. */
@@ -113,7 +113,7 @@ export class Readers {
 
   #mapPart(field: DescField & { fieldKind: "map" }): Part {
     const keys = SCALARS[field.mapKey];
-    const key: Part = { number: 1, wireType: keys.wireType, initial: keys.zero, next: (input) => keys.read(input, field.utf8Validation) };
+    const key: Part = { number: 1, wireType: keys.wireType, initial: keys.zero, next: checking(keys, field) };
     const value = field.message
       ? { ...messagePart(field, this.#readerOf(field.message)), initial: [] }
       : { ...scalarPart(field), initial: zeroOf(field), next: scalarReader(field) };
@@ -130,14 +130,15 @@ export class Readers {
 /** Makes the function that gives the value of each part. It passes over unknown fields, and those of another wire type. */
 function slotsReader(parts: Part[]): (input: Input, end: number) => unknown[] {
   const slotted = parts.map(({ number, wireType, next, nextPacked, finish, rivals }, slot) => ({ slot, number, wireType, next, nextPacked, finish, rivals }));
-  const byNumber = new Map(slotted.map((part) => [part.number, part]));
+  const byNumber: typeof slotted = [];
+  for (const part of slotted) byNumber[part.number] = part;
   const unfinished = slotted.filter(({ finish }) => finish);
   const initials = parts.map(({ initial }) => initial);
   return (input, end) => {
     const slots = initials.slice();
     while (input.pos < end) {
       const [number, wireType] = input.tag();
-      const part = byNumber.get(number);
+      const part = byNumber[number];
       const next = wireType === part?.wireType ? part.next : wireType === WireType.LengthDelimited ? part?.nextPacked : undefined;
       if (!part || !next) {
         input.skip(wireType, number, DEEPEST - input.depth);
@@ -157,10 +158,14 @@ function checkEnd(input: Input, end: number): void {
   if (input.pos > end) throw new RangeError("premature EOF");
 }
 
+/** The reader of a scalar, which refuses invalid UTF-8 if the field says so. */
+function checking(scalar: Scalar, { utf8Validation }: DescField): Scalar["read"] {
+  return scalar === SCALARS[ScalarType.STRING] && utf8Validation ? (input) => input.string(true) : scalar.read;
+}
+
 function scalarReader(field: DescField): (input: Input) => unknown {
-  const { read } = scalarOf(field);
-  const { utf8Validation } = field;
-  if (!field.enum) return (input) => read(input, utf8Validation);
+  const read = checking(scalarOf(field), field);
+  if (!field.enum) return read;
   const names = new Map(field.enum.values.map(({ number, name }) => [number, name] as const).reverse());
   return (input) => {
     const number = input.int32();
@@ -225,7 +230,8 @@ function readRange(read: Read, input: Input, [start, end]: Range): unknown {
 }
 
 function itemReader(field: DescField, read: Read): (input: Input) => unknown {
-  return (input) => readRange(read, input, rangeOf(input, field));
+  if (wireTypeOf(field) === WireType.StartGroup) return (input) => readRange(read, input, rangeOf(input, field));
+  return (input) => read(input, input.end());
 }
 
 /** The occurrences of a message are merged, which is the same as reading them in a row. So it is read last. */
@@ -248,6 +254,7 @@ function messagePart(field: DescField, read: Read): Part {
 function wellKnownReader(type: DescMessage, isLogical: boolean): Read {
   return (input, end) => {
     const message = fromBinary(type, input.data.subarray(input.pos, end), { readUnknownFields: false, recursionLimit: DEEPEST - input.depth });
+    input.pos = end;
     if (type.name === "Struct") return membersOf(message as Struct);
     if (type.name !== "Timestamp" || !isLogical) return toJson(type, message);
     const { seconds, nanos } = message as Timestamp;

@@ -13,7 +13,7 @@ export interface Scalar {
   zero: unknown;
   fits: (value: unknown) => boolean;
   write: (output: BinaryWriter, value: never) => unknown;
-  read: (input: BinaryReader, checksUtf8: boolean) => unknown;
+  read: (input: BinaryReader) => unknown;
 }
 
 const { Varint, Bit32, Bit64, LengthDelimited } = WireType;
@@ -50,7 +50,7 @@ export const SCALARS: Record<ScalarType, Scalar> = {
   [ScalarType.UINT64]: long(Varint, isUint64, (output, value) => output.uint64(value), (input) => input.uint64()),
   [ScalarType.FIXED64]: long(Bit64, isUint64, (output, value) => output.fixed64(value), (input) => input.fixed64()),
   [ScalarType.BOOL]: scalar(Varint, isBoolean, (output, value) => output.bool(value), (input) => input.bool(), false),
-  [ScalarType.STRING]: scalar(LengthDelimited, isText, (output, value) => output.string(value), (input, checksUtf8) => input.string(checksUtf8), ""),
+  [ScalarType.STRING]: scalar(LengthDelimited, isText, (output, value) => output.string(value), (input) => input.string(), ""),
   [ScalarType.BYTES]: scalar(LengthDelimited, isBytes, (output, value) => output.bytes(value), (input) => Buffer.from(input.bytes()), Buffer.alloc(0)),
 };
 

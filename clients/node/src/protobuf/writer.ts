@@ -107,29 +107,27 @@ function fieldsWriter(type: DescMessage): Write {
     rivals: field.oneof?.fields.map((other) => fields.indexOf(other)).filter((other) => other < slot),
   }));
   const byName = new Map([...parts.map((part) => [part.field.jsonName, part] as const), ...parts.map((part) => [part.field.name, part] as const)]);
-  const unset = fields.map((): unknown => undefined);
+  const unset = fields.map((): unknown => null);
   const isAny = type.typeName === ANY;
   return (out, members, depth) => {
     if (!isObject(members)) throw new Error(`it takes the fields of ${type.name}`);
     if (isAny && Object.hasOwn(members, "@type")) return void out.faults.push({ path: "", describe: (path) => `${path} ${ABOUT_ANY}` });
     const slots = unset.slice();
-    // V8 finds the members of such a loop without a search.
-    for (const name in members) {
-      if (!Object.prototype.hasOwnProperty.call(members, name)) continue;
+    for (const name of Object.keys(members)) {
       const given = members[name];
       const part = byName.get(name);
       if (!part && given !== undefined) noteUnknown(out, members, name);
       if (!part || given === null || given === undefined) continue;
-      if (slots[part.slot] !== undefined) noteTwoNames(out, part.field);
+      if (slots[part.slot] !== null) noteTwoNames(out, part.field);
       slots[part.slot] = given;
     }
     for (const { field, slot, write, isRequired, rivals } of parts) {
       const given = slots[slot];
-      if (given === undefined) {
+      if (given === null) {
         if (isRequired) noteMissing(out, field);
         continue;
       }
-      const rival = rivals?.find((other) => slots[other] !== undefined);
+      const rival = rivals?.find((other) => slots[other] !== null);
       const before = attempt(rival === undefined ? write : refusal(`it and ${fields[rival]!.name} exclude each other`), out, given, depth);
       if (out.faults.length > before) place(out, before, `.${(members[field.name] ?? null) === null ? field.jsonName : field.name}`);
     }
