@@ -21,7 +21,7 @@ from messaging.client import Producer
 _ROOT = Path(__file__).parents[2]
 _PEER = "kafka-javascript, schemaregistry"
 _DISTINCT_VALUES = 1000
-_TRACEPARENT = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+_TRACEPARENT = b"00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 _MESSAGES = {"small": 40_000, "wide": 8000}
 _TRACED_MESSAGES = 15_000
 

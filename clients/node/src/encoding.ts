@@ -5,7 +5,7 @@ import { types } from "node:util";
 import { InvalidMessage } from "./errors";
 import type { Coder } from "./language";
 import { notBytes } from "./mistakes";
-import { readUtf8, utf8Of } from "./utf8";
+import { isText, readUtf8, utf8Of } from "./utf8";
 import { text } from "./values";
 import type { Written } from "./versions";
 
@@ -41,6 +41,6 @@ function plainKey(key: unknown): Buffer | null {
   const name = String(key); // eslint-disable-line @typescript-eslint/no-base-to-string -- an object without a text of its own is refused below
   // All objects without a text of their own would be one key, and so would texts that differ in half a surrogate pair.
   const hasNoText = typeof key === "object" && name.startsWith("[object ");
-  if (!hasNoText && name.isWellFormed()) return utf8Of(name);
+  if (!hasNoText && isText(name)) return utf8Of(name);
   throw new InvalidMessage(`the key is ${text(key)}, and takes text or a Buffer: the stream has no schema for keys`);
 }

@@ -7,11 +7,20 @@ const LAST_ASCII = 0x7f;
 /** An array of each short length. */
 const CODES = Array.from({ length: SHORT + 1 }, (_, length) => Array.from({ length }, () => 0));
 
+function isShortAscii(text: string): boolean {
+  if (text.length > SHORT) return false;
+  for (let place = 0; place < text.length; place++) if (text.charCodeAt(place) > LAST_ASCII) return false;
+  return true;
+}
+
+/** Whether a value is a text that UTF-8 can hold: one without half of a character. */
+export function isText(value: unknown): value is string {
+  return typeof value === "string" && (isShortAscii(value) || value.isWellFormed());
+}
+
 /** The bytes that a text takes. */
 export function utf8Length(text: string): number {
-  let isShortAscii = text.length <= SHORT;
-  for (let place = 0; isShortAscii && place < text.length; place++) isShortAscii = text.charCodeAt(place) <= LAST_ASCII;
-  return isShortAscii ? text.length : Buffer.byteLength(text);
+  return isShortAscii(text) ? text.length : Buffer.byteLength(text);
 }
 
 /** Writes a text that takes `length` bytes. */

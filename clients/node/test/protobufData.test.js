@@ -19,7 +19,7 @@ message Main {
   optional int32 far = 536870911;
 }
 message Inner { optional int32 low = 1; optional int32 high = 2; optional Inner next = 3; }
-message Needy { required int32 id = 1; }
+message Needy { required int32 id = 1; repeated int32 marks = 2; }
 enum Level { LOW = 0; HIGH = 1; }`;
 const { schema } = compiledProtobuf("main.proto", new Map([["main.proto", SOURCE]]), "Main");
 const main = coder({ id: 1, header: Buffer.alloc(5), schema, shared: new Map(), isLogical: false });
@@ -44,6 +44,14 @@ test("a map's entry may lack its key or its value", () => {
 
 test("a field may have the highest number", () => {
   assert.equal(main.read(main.write({ far: 7 }), main).far, 7);
+});
+
+test("a message's length takes as many bytes as it needs", () => {
+  for (const count of [62, 63, 8190, 8191]) {
+    const value = { needy: { id: 1, marks: Array.from({ length: count }, () => 1) } };
+
+    assert.deepEqual(main.read(main.write(value), main).needy, value.needy);
+  }
 });
 
 test("a group is written and read", () => {

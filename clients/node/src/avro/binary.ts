@@ -1,6 +1,6 @@
-/** Reads and writes Avro's binary encoding of single values. */
+/** Reads Avro's binary encoding of single values. */
 
-import { readUtf8, utf8Length, writeUtf8 } from "../utf8";
+import { readUtf8 } from "../utf8";
 
 /** Any number of values that take no bytes would fit into a message. */
 const MOST_WITHOUT_BYTES = 100_000;
@@ -91,76 +91,5 @@ export class Input {
     for (let at = this.at - 1; at >= start; at--) zigzag = (zigzag << 7n) | BigInt(this.data[at]! & 0x7f);
     if (zigzag >> 64n) throw new Error("a number has more than 64 bits");
     return whole((zigzag >> 1n) ^ -(zigzag & 1n));
-  }
-}
-
-/** Collects values. Setting `at` back drops what was written since. */
-export class Output {
-  at = 0;
-  #data = Buffer.allocUnsafeSlow(1024);
-  #view = new DataView(this.#data.buffer);
-
-  /** A copy of what was written. */
-  get bytes(): Buffer {
-    const bytes = Buffer.allocUnsafe(this.at);
-    this.#data.copy(bytes, 0, 0, this.at);
-    return bytes;
-  }
-
-  long(number: number | bigint): void {
-    const data = this.#room(10);
-    // Twice a larger number is not exact.
-    if (typeof number === "number" && Math.abs(number) < 2 ** 52) {
-      let rest = number < 0 ? -2 * number - 1 : 2 * number;
-      for (; rest > 0x7f; rest = Math.floor(rest / 0x80)) data[this.at++] = (rest & 0x7f) | 0x80;
-      data[this.at++] = rest;
-      return;
-    }
-    let rest = (BigInt(number) << 1n) ^ (BigInt(number) >> 63n);
-    for (; rest > 0x7fn; rest >>= 7n) data[this.at++] = Number(rest & 0x7fn) | 0x80;
-    data[this.at++] = Number(rest);
-  }
-
-  byte(byte: number): void {
-    this.#room(1)[this.at++] = byte;
-  }
-
-  float(number: number): void {
-    this.#room(4);
-    this.#view.setFloat32(this.at, number, true);
-    this.at += 4;
-  }
-
-  double(number: number): void {
-    this.#room(8);
-    this.#view.setFloat64(this.at, number, true);
-    this.at += 8;
-  }
-
-  fixed(bytes: Uint8Array): void {
-    const data = this.#room(bytes.length);
-    // For a header or a default, a loop is faster.
-    if (bytes.length > 8) data.set(bytes, this.at);
-    else for (let place = 0; place < bytes.length; place++) data[this.at + place] = bytes[place]!;
-    this.at += bytes.length;
-  }
-
-  string(text: string): void {
-    const length = utf8Length(text);
-    this.long(length);
-    writeUtf8(text, length, this.#room(length), this.at);
-    this.at += length;
-  }
-
-  #room(count: number): Buffer {
-    if (this.at + count > this.#data.length) this.#grow(2 * this.at + count);
-    return this.#data;
-  }
-
-  #grow(size: number): void {
-    const data = Buffer.allocUnsafeSlow(size);
-    this.#data.copy(data, 0, 0, this.at);
-    this.#data = data;
-    this.#view = new DataView(data.buffer);
   }
 }

@@ -2,12 +2,13 @@
 
 import { types } from "node:util";
 
-import { Output } from "./binary";
 import { noteDropped } from "../dropped";
 import { InvalidMessage } from "../errors";
 import { type Dropped, UnknownMember } from "../language";
 import { storedDecimal, storedTime } from "./logical";
+import { MOST_KEPT_BYTES, Output } from "../output";
 import { type Field, Fraction, logicalOf, nameOf, type RecordType, type Type, type Union } from "./schema";
+import { isText } from "../utf8";
 import { Branch, fieldOf, isObject, isWrapped, text } from "../values";
 
 /** How far a value may be from its type. A union takes the branch that needs the least. */
@@ -20,8 +21,6 @@ const CONVERTED = 2;
 const ROUNDED = 3;
 /** March 1973. A smaller number with a fraction is no time in its field's unit: it may be seconds. */
 const EARLIEST_NS = 10n ** 17n;
-/** The memory of a larger message is not kept for the next one. */
-const MOST_KEPT_BYTES = 64 * 1024;
 
 class Writing extends Output {
   leeway = ROUNDED;
@@ -211,10 +210,6 @@ function inside(place: string | number, encodePart: Encode, out: Writing, value:
 /** An integer has no negative zero, so a union gives that to a float or double. */
 function losesSign(out: Writing, value: unknown): boolean {
   return out.leeway < CONVERTED && Object.is(value, -0);
-}
-
-function isText(value: unknown): value is string {
-  return typeof value === "string" && value.isWellFormed();
 }
 
 /** Takes decimals, dates and times in the forms that programs have, besides the stored ones. */

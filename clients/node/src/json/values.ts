@@ -2,6 +2,8 @@
 
 import { randomUUID } from "node:crypto";
 
+import { isText } from "../utf8";
+
 /**
  * Rules of validation. A writer follows the current ones; a reader takes what any of them allows.
  *
@@ -28,7 +30,7 @@ const largeMembers = new WeakMap<object, Map<string, bigint>>();
  */
 export function isPlain(value: unknown, levels: number): boolean {
   if (typeof value === "number") return Math.abs(value) <= Number.MAX_SAFE_INTEGER;
-  if (typeof value === "string") return value.isWellFormed();
+  if (typeof value === "string") return isText(value);
   if (typeof value !== "object" || value === null) return value === null || typeof value === "boolean";
   if (!levels || "toJSON" in value) return false;
   if (Array.isArray(value)) {
@@ -38,7 +40,7 @@ export function isPlain(value: unknown, levels: number): boolean {
   if (Object.getPrototypeOf(value) !== Object.prototype) return false;
   let count = 0;
   for (const name in value) {
-    if (!name.isWellFormed() || !isPlain((value as Record<string, unknown>)[name], levels - 1)) return false;
+    if (!isText(name) || !isPlain((value as Record<string, unknown>)[name], levels - 1)) return false;
     count++;
   }
   // A validator sees the properties that are not enumerable, but JSON lacks them.

@@ -187,8 +187,7 @@ function scalarPart(field: DescField): Part {
 }
 
 function zeroOf(field: DescField): unknown {
-  const { isLong, zero } = scalarOf(field);
-  return field.enum ? field.enum.values[0]!.name : isLong ? 0 : zero;
+  return field.enum ? field.enum.values[0]!.name : scalarOf(field).zero;
 }
 
 /** The default that the file declares, else null. */

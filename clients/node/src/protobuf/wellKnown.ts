@@ -8,6 +8,7 @@ import { types } from "node:util";
 
 import type { DescMessage, JsonValue } from "@bufbuild/protobuf";
 
+import { isText } from "../utf8";
 import { isObject, text } from "../values";
 
 const NOTATIONS: Record<string, [pattern: RegExp, takes: string]> = {
@@ -15,7 +16,6 @@ const NOTATIONS: Record<string, [pattern: RegExp, takes: string]> = {
   Duration: [/^-?\d+(\.\d{1,9})?s$/, 'seconds as text, such as "1.5s"'],
   FieldMask: [/^[^_\x80-\uffff]*$/, 'paths in camel case, such as "id,place.roomName"'],
 };
-const HALF_A_PAIR = /\p{Surrogate}/u;
 
 export function hasJsonNotation({ typeName }: DescMessage): boolean {
   return /^google\.protobuf\.(Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.test(typeName);
@@ -46,7 +46,6 @@ function plainJson(given: unknown, levels: number): JsonValue {
     if (Number.isFinite(Number(given)) && BigInt(Number(given)) === given) return Number(given);
     throw new Error("it has a whole number beyond 2^53, which would be rounded");
   }
-  const isText = typeof given === "string" && !HALF_A_PAIR.test(given);
-  if (isText || given === null || typeof given === "boolean" || Number.isFinite(given)) return given as JsonValue;
+  if (isText(given) || given === null || typeof given === "boolean" || Number.isFinite(given)) return given as JsonValue;
   throw new Error(`it takes only JSON, and has ${text(given)}`);
 }

@@ -4,13 +4,15 @@ import { types } from "node:util";
 
 import { type DescField, type DescMessage, fromJson, ScalarType, toBinary } from "@bufbuild/protobuf";
 import { reflect } from "@bufbuild/protobuf/reflect";
-import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
+import { WireType } from "@bufbuild/protobuf/wire";
 import { FeatureSet_FieldPresence as Presence, isWrapperDesc } from "@bufbuild/protobuf/wkt";
 
+import { whole } from "../avro/binary";
 import { noteDropped } from "../dropped";
 import type { Dropped } from "../language";
+import { MOST_KEPT_BYTES, Output } from "../output";
 import { isObject, text } from "../values";
-import { type Scalar, SCALARS, scalarOf, wireTypeOf } from "./scalars";
+import { SCALARS, scalarOf, wireTypeOf } from "./scalars";
 import { hasJsonNotation, jsonOf } from "./wellKnown";
 
 /** The value has a member that the message lacks. */
@@ -21,8 +23,6 @@ const ABOUT_ANY = "is an Any with `@type`, and takes `type_url` and `value`, the
 /** Parsers stop at 100 levels, and a map has two. */
 const DEEPEST = 49;
 const MOST_FAULTS = 20;
-/** The memory of a larger message is not kept for the next one. */
-const MOST_KEPT_BYTES = 64 * 1024;
 
 /** A part that does not fit. Its path grows as the fault is passed up, so a valid value costs no text. */
 interface Fault {
@@ -30,10 +30,15 @@ interface Fault {
   describe(path: string): string;
 }
 
-class Writing extends BinaryWriter {
+class Writing extends Output {
   readonly faults: Fault[] = [];
   hasUnknown = false;
   dropped: Dropped | undefined;
+
+  tag(number: number, wireType: WireType): this {
+    this.varint(number * 8 + wireType);
+    return this;
+  }
 }
 
 type Write = (out: Writing, given: unknown, depth: number) => void;
@@ -48,14 +53,15 @@ export function encode(type: DescMessage, value: unknown, prefix: Buffer, droppe
   spare = undefined;
   out.hasUnknown = false;
   out.dropped = dropped;
-  attempt(writerOf(type), out.raw(prefix), value, 0);
+  out.at = 0;
+  out.fixed(prefix);
+  attempt(writerOf(type), out, value, 0);
   if (out.faults.length) {
     const sentences = out.faults.slice(0, MOST_FAULTS).map((fault) => fault.describe(fault.path.slice(1) || "the message"));
     throw new (out.hasUnknown ? UnknownField : Error)(sentences.join("; "));
   }
-  const bytes = Buffer.from(out.finish());
-  if (bytes.length <= MOST_KEPT_BYTES) spare = out;
-  return bytes;
+  if (out.at <= MOST_KEPT_BYTES) spare = out;
+  return out.bytes;
 }
 
 /** Writes a part, and notes why if it is refused. Returns the number of the faults before it. */
@@ -83,7 +89,7 @@ function writerOf(type: DescMessage): Write {
   if (write) return write;
   writers.set(type, (out, given, depth) => write!(out, given, depth)); // a message may contain itself
   const writeBody: Write = hasJsonNotation(type)
-    ? (out, given, depth) => void out.raw(toBinary(type, fromJson(type, jsonOf(type.name, given, DEEPEST - depth))))
+    ? (out, given, depth) => out.fixed(toBinary(type, fromJson(type, jsonOf(type.name, given, DEEPEST - depth))))
     : fieldsWriter(type);
   const isWrapper = isWrapperDesc(type);
   write = (out, given, depth) => {
@@ -157,35 +163,38 @@ function refusal(reason: string): Write {
 function fieldWriter(field: DescField): Write {
   if (field.fieldKind === "list") return listWriter(field);
   if (field.fieldKind === "map") return mapWriter(field);
-  if (field.message) return messageWriter(field, field.number);
-  const scalar = scalarOf(field);
-  const { number } = field;
-  const omitsZero = field.presence === Presence.IMPLICIT;
-  const isFloating = field.scalar === ScalarType.DOUBLE || field.scalar === ScalarType.FLOAT;
-  const isZero = (value: unknown): boolean => (isFloating ? Object.is(value, 0) : value === scalar.zero || (value instanceof Uint8Array && !value.length));
-  return (out, given) => {
-    const value = checked(field, scalar, given);
-    if (!(omitsZero && isZero(value))) scalar.write(out.tag(number, scalar.wireType), value);
-  };
+  return itemWriter(field, field.number, field.presence === Presence.IMPLICIT);
 }
 
 function messageWriter(field: DescField, number: number): Write {
   const write = writerOf(field.message!);
-  const wireType = wireTypeOf(field);
+  if (wireTypeOf(field) === WireType.StartGroup) {
+    return (out, given, depth) => {
+      write(out.tag(number, WireType.StartGroup), given, depth + 1);
+      out.tag(number, WireType.EndGroup);
+    };
+  }
   return (out, given, depth) => {
-    out.tag(number, wireType);
-    if (wireType === WireType.LengthDelimited) out.fork();
+    const start = out.tag(number, WireType.LengthDelimited).beginPart();
     write(out, given, depth + 1);
-    if (wireType === WireType.LengthDelimited) out.join();
-    else out.tag(number, WireType.EndGroup);
+    out.endPart(start);
   };
 }
 
-/** Writes an item of a list or a map. Without a number, it has no tag. */
-function itemWriter(field: DescField, number: number | undefined): Write {
+/** Writes one value of a field. Without a number, it has no tag. */
+function itemWriter(field: DescField, number: number | undefined, omitsZero = false): Write {
   if (field.message) return messageWriter(field, number!);
-  const scalar = scalarOf(field);
-  return (out, given) => void scalar.write(number ? out.tag(number, scalar.wireType) : out, checked(field, scalar, given));
+  const symbols = field.enum;
+  const { isLong, fits, write, wireType, zero } = scalarOf(field);
+  // A floating-point -0 is written.
+  const isFloating = field.scalar === ScalarType.DOUBLE || field.scalar === ScalarType.FLOAT;
+  const isBytes = field.scalar === ScalarType.BYTES;
+  return (out, given) => {
+    const value = symbols ? numberOf(symbols, exact(false, given)) : exact(isLong, given);
+    if (!fits(value)) refuse(field, value);
+    if (omitsZero && (isFloating ? Object.is(value, 0) : isBytes ? !(value as Uint8Array).length : value === zero)) return;
+    write(number ? out.tag(number, wireType) : out, value as never);
+  };
 }
 
 function listWriter(field: DescField & { fieldKind: "list" }): Write {
@@ -195,12 +204,12 @@ function listWriter(field: DescField & { fieldKind: "list" }): Write {
   return (out, items, depth) => {
     if (!Array.isArray(items)) throw new Error("it takes a list");
     if (!items.length) return;
-    if (isPacked) out.tag(number, WireType.LengthDelimited).fork();
+    const start = isPacked ? out.tag(number, WireType.LengthDelimited).beginPart() : 0;
     for (let index = 0; index < items.length; index++) {
       const before = attempt(writeItem, out, items[index], depth);
       if (out.faults.length > before) place(out, before, `[${index}]`);
     }
-    if (isPacked) out.join();
+    if (isPacked) out.endPart(start);
   };
 }
 
@@ -213,20 +222,15 @@ function mapWriter(field: DescField & { fieldKind: "map" }): Write {
       const writeEntry: Write = () => {
         const key = keyOf(field.mapKey, name);
         if (!keys.fits(key)) throw misfit(() => reflect(field.parent).get(field).set(key, null));
-        keys.write(out.tag(field.number, WireType.LengthDelimited).fork().tag(1, keys.wireType), key as never);
+        const start = out.tag(field.number, WireType.LengthDelimited).beginPart();
+        keys.write(out.tag(1, keys.wireType), key as never);
         writeItem(out, item, depth);
-        out.join();
+        out.endPart(start);
       };
       const before = attempt(writeEntry, out, item, depth);
       if (out.faults.length > before) place(out, before, `[${text(name)}]`);
     }
   };
-}
-
-/** The value that the library's writer takes for what was given. */
-function checked(field: DescField, scalar: Scalar, given: unknown): never {
-  const value = field.enum ? numberOf(field.enum, exact(scalar, given)) : exact(scalar, given);
-  return scalar.fits(value) ? (value as never) : refuse(field, value);
 }
 
 function refuse(field: DescField, value: unknown): never {
@@ -248,11 +252,13 @@ function misfit(put: () => unknown): Error {
   }
 }
 
-/** A BigInt for a type of 64 bits, and a number for a BigInt elsewhere, unless that would round it. */
-function exact({ isLong }: Scalar, given: unknown): unknown {
-  if (isLong && Number.isSafeInteger(given)) return BigInt(given as number);
-  if (isLong && typeof given !== "bigint") throw new Error("it takes a whole number, as a BigInt beyond 2^53");
-  if (isLong || typeof given !== "bigint" || !Number.isFinite(Number(given))) return given;
+/** A number in the place of a BigInt. Only a type of 64 bits keeps one that is no safe integer. */
+function exact(isLong: boolean, given: unknown): unknown {
+  if (typeof given !== "bigint") {
+    if (isLong && !Number.isSafeInteger(given)) throw new Error("it takes a whole number, as a BigInt beyond 2^53");
+    return given;
+  }
+  if (isLong || !Number.isFinite(Number(given))) return whole(given);
   if (BigInt(Number(given)) !== given) throw new Error("it is a whole number beyond 2^53, which would be rounded");
   return Number(given);
 }
@@ -264,7 +270,7 @@ function numberOf(symbols: NonNullable<DescField["enum"]>, given: unknown): unkn
 }
 
 function keyOf(type: ScalarType, key: unknown): unknown {
-  if (typeof key !== "string") return exact(SCALARS[type], key);
+  if (typeof key !== "string") return exact(SCALARS[type].isLong, key);
   if (type === ScalarType.BOOL) return key === "true" || (key === "false" ? false : key);
   if (type === ScalarType.STRING) return key;
   if (!/^-?\d{1,20}$/.test(key)) throw new Error("its key takes a whole number");
