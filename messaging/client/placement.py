@@ -49,15 +49,16 @@ def _partition(topic: str, given: object) -> int:
 
 
 def _timestamp(topic: str, given: object) -> int:
-    subject = f"the timestamp for {topic} is"
     if isinstance(given, datetime):
         if given.utcoffset() is None:
-            raise InvalidMessage(f"{subject} {given}, without a time zone: give it one, such as tzinfo=UTC")
+            raise InvalidMessage(
+                f"the timestamp for {topic} is {given}, without a time zone: give it one, such as tzinfo=UTC"
+            )
         milliseconds: float = (given - _EPOCH) // timedelta(milliseconds=1)
-    elif isinstance(given, int | float) and not isinstance(given, bool):
+    elif isinstance(given, (int, float)) and not isinstance(given, bool):
         milliseconds = given
     else:
-        raise TypeError(f"{subject} {given!r}: give {_ALLOWED}")
+        raise TypeError(f"the timestamp for {topic} is {given!r}: give {_ALLOWED}")
     if EARLIEST <= milliseconds <= LATEST:
         return math.floor(milliseconds)
     if 0 < milliseconds < EARLIEST:
@@ -66,4 +67,6 @@ def _timestamp(topic: str, given: object) -> int:
         problem = "which is after the year 9999, and looks like microseconds or nanoseconds"
     else:
         problem = "which is not a time between March 1973 and the year 9999"
-    raise InvalidMessage(f"{subject} {given}, {problem}. Give {_ALLOWED}, or None for the present time")
+    raise InvalidMessage(
+        f"the timestamp for {topic} is {given}, {problem}. Give {_ALLOWED}, or None for the present time"
+    )

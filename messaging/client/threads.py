@@ -5,10 +5,8 @@ import threading
 from collections.abc import Callable
 from concurrent.futures import Future
 
-
-def in_event_loop() -> bool:
-    """Whether the caller runs in an event loop, and must not block."""
-    return asyncio._get_running_loop() is not None  # noqa: SLF001 - asyncio exports it; it does not raise
+in_event_loop: Callable[[], object] = asyncio._get_running_loop  # noqa: SLF001 - asyncio exports it
+"""True if the caller runs in an event loop, and must not block. It does not raise."""
 
 
 def in_thread[Result](work: Callable[[], Result]) -> asyncio.Future[Result]:
