@@ -32,6 +32,7 @@ PROBE_SECONDS = 1.0
 LOGIN_SECONDS = 5.0
 """The limit for each step of a login to a remote cluster."""
 
+_SOON_SECONDS = 0.3
 _REGISTRY_PASSWORD = "schemaRegistryPassword"  # noqa: S105 - the name of the key
 
 
@@ -129,8 +130,10 @@ class ClusterAccess:
         servers = [server.rpartition(":") for server in bootstrap.split(",")]
         brokers = [Address(host=host.strip("[]"), port=int(port), login=login) for host, _, port in servers]
         if self.stack is None or self.is_existing:
-            _check_login(brokers)
-            return ClusterConnection(self, KafkaReader(bootstrap, login, call_seconds=CALL_SECONDS))
+            cluster = KafkaReader(bootstrap, login, call_seconds=CALL_SECONDS)
+            if login or not _answers_soon(cluster):
+                _check_login(brokers)
+            return ClusterConnection(self, cluster)
         advice = (
             f"`messaging health --stack {self.stack.name}` says what is wrong; if the platform was stopped, "
             f"`messaging start --stack {self.stack.name}` starts it"
@@ -142,7 +145,6 @@ class ClusterAccess:
     def registry_client(self, outage_seconds: float = 0) -> AbstractContextManager[RegistryClient | None]:
         """Return a client for the Schema Registry, to be closed by `with`; None if there is no registry."""
         from messaging.registry.client import RegistryClient
-        from messaging.stack.existing import registry_trust
 
         if not self.registry:
             return nullcontext()
@@ -151,8 +153,11 @@ class ClusterAccess:
         if self.stack and _REGISTRY_PASSWORD in self.stack.config:
             name = self.stack.section("schemaRegistry").get("user") or ""
             user = str(name), self.stack.secrets.get(_REGISTRY_PASSWORD, "")
-        if self.stack and (trust := registry_trust(self.stack)):
-            login = Credentials(trust=trust, trusts_system=True, bearer=self.bearer)
+        if self.stack and "authority" in self.stack.section("schemaRegistry"):
+            from messaging.stack.existing import registry_trust
+
+            if trust := registry_trust(self.stack):
+                login = Credentials(trust=trust, trusts_system=True, bearer=self.bearer)
         return closing(RegistryClient(self.registry, user=user, login=login, outage_seconds=outage_seconds))
 
 
@@ -199,6 +204,15 @@ def _refuses_connections(broker: Address) -> bool:
     except OSError as error:
         return isinstance(error, ConnectionRefusedError)
     return False
+
+
+def _answers_soon(cluster: KafkaReader) -> bool:
+    """Ask for the metadata that commands need anyway. Only without a login: librdkafka would retry one."""
+    try:
+        cluster.metadata(Deadline(_SOON_SECONDS))
+    except ReadError:
+        return False
+    return True
 
 
 def _check_login(brokers: list[Address]) -> None:
