@@ -22,6 +22,8 @@ from messaging.texts import spellings
 
 SECONDS = 60.0
 """After this time without an acknowledgement, a message counts as not written."""
+_POLL_SECONDS = 0.005
+"""Delivery reports are taken this often: a poll costs as much as a small message."""
 _WAITING = 10_000
 _WAITING_BYTES = 32 * 1024 * 1024
 _BATCH = 1_000_000
@@ -136,6 +138,7 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
     producer = producer_of(cluster, largest)
     failures: list[KafkaError | KafkaException | MessagingError] = []
     sent = waiting = 0
+    next_poll = 0.0
 
     def delivered(error: KafkaError | None, message: Sized) -> None:
         nonlocal waiting
@@ -153,7 +156,9 @@ def send(cluster: KafkaReader, topic: str, messages: Iterable[dict[str, Any]], l
                 producer.produce(topic, on_delivery=delivered, **message)
                 sent += 1
                 waiting += len(message["value"] or b"")
-                producer.poll(0)
+                if (now := time.monotonic()) >= next_poll:
+                    producer.poll(0)
+                    next_poll = now + _POLL_SECONDS
         except (KafkaException, MessagingError) as error:
             failures.append(error)
             sent += 1
