@@ -23,6 +23,8 @@ _FILTERS = {"key": _SENSOR, "field": f"sensor_id={_SENSOR}", "value": f'"{_SENSO
 """Each selects one sensor of a thousand."""
 _READER = "a script with confluent-kafka, AvroDeserializer and json.dumps"
 _LETTERS = 40_000
+_SCANNED = 600_000
+"""With fewer, the start would be most of a search for a key."""
 _FAILURE = {
     "dlq.error.class": "processing_error",
     "dlq.error.message": "the database refused the connection",
@@ -60,7 +62,7 @@ def _of_sensor(sample: Sample, messages: int) -> int:
 
 @contextmanager
 def _consume(sample: Sample, form: str, by: str, bench: Bench) -> Iterator[Sides]:
-    messages = bench.scaled(sample.messages)
+    messages = bench.scaled(_SCANNED if by == "key" else sample.messages)
     lines = _of_sensor(sample, messages) if by else messages
     options = (f"--{by}", _FILTERS[by]) if by else ()
     with bench.stream(sample, messages=messages) as topic:

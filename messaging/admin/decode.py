@@ -11,9 +11,10 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from messaging.admin.codec import readable
+from messaging.admin.json_text import indented, json_line
 from messaging.admin.matching import Field
 from messaging.admin.model import Record
-from messaging.admin.record import indented, json_line, name_of
+from messaging.admin.record import name_of
 from messaging.registry.wire import HEADER, Coder, WireError, id_of
 
 MAX_TEXT = 16 * 1024

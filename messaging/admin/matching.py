@@ -11,7 +11,7 @@ from decimal import Decimal, InvalidOperation
 from functools import cached_property, lru_cache
 from typing import Any, NamedTuple, Self
 
-from messaging.admin.record import json_line
+from messaging.admin.json_text import json_line
 from messaging.admin.topics import matches_pattern
 from messaging.errors import CommandError
 from messaging.languages.avro.logical import DecimalText

@@ -9,7 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from messaging.admin.record import MOST_EXACT, RecordDocumentError, json_line, parse_json
+from messaging.admin.json_text import payload_json
+from messaging.admin.record import MOST_EXACT, RecordDocumentError, parse_json
 from messaging.registry.wire import WireCodec, id_of
 
 _INSTEAD = "Copy with `messaging topic consume -o json` instead"
@@ -78,7 +79,7 @@ def _of_kaf(content: Mapping[str, Any]) -> _Line:
     if payload is None or payload == "":
         raise RecordDocumentError(f"kaf prints a message without a value like an empty one. {_INSTEAD}")
     if not isinstance(payload, str):
-        payload = json_line(payload)
+        payload = payload_json(payload)
         try:
             json.loads(payload, parse_int=_exact)
         except OverflowError:
@@ -146,7 +147,9 @@ def _text(message: _Line, text: Any) -> str | None:
     if text is None:
         return None
     if not isinstance(text, str):
-        raise RecordDocumentError(f"this is not a line of {message.tool}: {json_line(text)[:80]} is not text")
+        raise RecordDocumentError(
+            f"this is not a line of {message.tool}: {payload_json(text)[:80]} is not text"
+        )
     if "\ufffd" in text or id_of(text.encode(errors="replace")):
         raise RecordDocumentError(
             f"this message is not text, and {message.tool} has lost some of its bytes. {_INSTEAD}"

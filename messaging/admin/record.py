@@ -9,16 +9,14 @@ Protobuf message that is not the first of its file.
 
 import base64
 import json
-import math
 import re
-from _json import encode_basestring, make_encoder
 from collections.abc import Collection, Iterable, Iterator, Mapping
-from decimal import Decimal
 from functools import cache, lru_cache
 from typing import Any, NamedTuple, Protocol
 
 from messaging.admin import formats
 from messaging.admin.codec import TopicCodec, readable
+from messaging.admin.json_text import payload_json
 from messaging.admin.model import Record
 from messaging.admin.positions import moment
 from messaging.errors import MessagingError
@@ -45,6 +43,7 @@ MEMBERS = frozenset(("topic", "partition", "offset", "timestamp", "headers", *_K
 MOST_EXACT = 2**53
 """JSON parsers without integers, such as JavaScript's, round larger numbers."""
 _SHORT_KEY = 256
+_MOST_KEYS = 100_000
 
 
 class RecordDocumentError(MessagingError):
@@ -62,6 +61,27 @@ class Selection(Protocol):
         """Whether it chooses a document that has at least these parts."""
 
 
+class KeyScreen(dict[bytes | None, bool]):
+    """Tells by a key's bytes whether a selection that looks only at keys may choose a record of a topic."""
+
+    def __init__(self, topic: str, codec: TopicCodec | None, selection: Selection, *, raw: bool) -> None:
+        self._topic = topic
+        self._codec = None if raw else codec
+        self._selection = selection
+        self._raw = raw
+
+    def __missing__(self, key: bytes | None) -> bool:
+        codec = self._codec if id_of(key) else None
+        if codec and not codec.has_subject(self._topic, "key"):
+            if not codec.has_subject(self._topic, "value"):
+                return True  # the record's value decides whether this key has a schema
+            codec = None
+        is_chosen = self._selection(_key_members(key, codec, self._raw, is_exact=False))
+        if len(self) < _MOST_KEYS and len(key or b"") <= _SHORT_KEY:
+            self[key] = is_chosen
+        return is_chosen
+
+
 def document(
     record: Record, codec: TopicCodec | None, *, raw: bool = False, is_exact: bool = True
 ) -> dict[str, Any]:
@@ -74,8 +94,8 @@ def document(
         "partition": record.partition,
         "offset": record.offset,
         "timestamp": formats.iso(record.timestamp),
-        **_key(record, codec, raw, is_exact),
     }
+    members |= _key(record, codec, raw, is_exact)
     _add(members, _VALUE, record.value, codec, raw, is_exact)
     if record.headers:
         members["headers"] = [_header(name, value) for name, value in record.headers]
@@ -135,28 +155,6 @@ def name_of(key: Any) -> Any:
     return next(iter(key.values())) if isinstance(key, dict) and len(key) == 1 else key
 
 
-def json_line(content: object) -> str:
-    """Return JSON on one line. NaN and infinity become strings; lone surrogates are escaped."""
-    try:
-        text = "".join(_on_one_line(content, 0))
-    except ValueError:
-        text = "".join(_on_one_line(_without_nan(content), 0))
-    return text if text.isascii() else text.encode(errors="backslashreplace").decode()
-
-
-def indented(content: object, most: int) -> str:
-    """Return JSON on several lines, cut off soon after `most` characters."""
-    size = 0
-    parts = []
-    for part in _ON_LINES.iterencode(content):
-        # Strings end with quotes, so this is a number that JSON does not have.
-        parts.append(_NOT_FINITE.sub(r'"\g<0>"', part) if part.endswith(("NaN", "Infinity")) else part)
-        size += len(part)
-        if size > most:  # indentation grows with the square of the depth
-            break
-    return "".join(parts).encode(errors="backslashreplace").decode()
-
-
 def parse_json(text: str | bytes) -> Any:
     """Parses JSON without rounding numbers; raises a ValueError."""
     return load_json(text, cls=_exact_parser)
@@ -176,9 +174,10 @@ def _timestamp(text: str) -> int:
 def _key(record: Record, codec: TopicCodec | None, raw: bool, is_exact: bool) -> dict[str, Any]:
     """Return the members of a record's key, which other records may share."""
     # A key without a schema is bytes, whatever it begins with: a 64-bit number looks like a schema id.
-    of_key = codec if codec and not raw and codec.has_key_schema(record) else None
-    members = _key_members if record.key and len(record.key) > _SHORT_KEY else _remembered_key_members
-    return members(record.key, of_key, raw, is_exact)
+    key = record.key
+    of_key = codec if key and not key[0] and codec and not raw and codec.has_key_schema(record) else None
+    members = _key_members if key and len(key) > _SHORT_KEY else _remembered_key_members
+    return members(key, of_key, raw, is_exact)
 
 
 def _key_members(key: bytes | None, codec: TopicCodec | None, raw: bool, is_exact: bool) -> dict[str, Any]:
@@ -206,37 +205,37 @@ def _add(
     problem = None
     if not raw and (codec is not None or data[:1] != b"\0"):
         try:
-            shown, is_sure = _shown(names, data, codec)
-            is_enough = is_sure or (shown and (not is_exact or _round_trips(shown, names, data, codec)))
-        except WireError as error:
-            problem = str(error)
-        except (RecursionError, LimitError):
-            problem = "it is nested too deeply"
-        else:
-            members |= shown
-            if is_enough:
+            if _add_readable(members, names, data, codec):
                 return
+            if names.readable in members:
+                shown = {name: members[name] for name in names if name in members}
+                if names.schema in shown:
+                    refuse_deep(shown)  # such a record could not be read again
+                if not is_exact or _round_trips(shown, names, data, codec):
+                    return
+        except (WireError, RecursionError, LimitError) as error:
+            problem = str(error) if isinstance(error, WireError) else "it is nested too deeply"
+            for name in names:
+                members.pop(name, None)
     members[names.base64] = base64.b64encode(data).decode()
     if problem is not None:
         members[names.problem] = problem
 
 
-def _shown(names: _Names, data: bytes, codec: TopicCodec | None) -> tuple[dict[str, Any], bool]:
-    """Return the readable members of a key or value, none for binary data; True if they are sure to do."""
+def _add_readable(members: dict[str, Any], names: _Names, data: bytes, codec: TopicCodec | None) -> bool:
+    """Add the readable members of a key or value, none for binary data; True if they are sure to do."""
     if codec is None or not (number := id_of(data)):
         try:
-            value = readable(data, None)
+            value = members[names.readable] = readable(data, None)
         except UnicodeDecodeError:
-            return {}, False
-        return {names.readable: value}, isinstance(value, str)
+            return False
+        return isinstance(value, str)
     schema = codec.schema(number)
-    value, is_sure = schema.read_saved(data)
-    shown = {names.readable: value, names.schema: schema.id}
+    members[names.readable], is_sure = schema.read_saved(data)
+    members[names.schema] = schema.id
     if message := schema.message_in(data):
-        shown[names.message] = message
-    if not is_sure:
-        refuse_deep(shown)  # such a record could not be read again
-    return shown, is_sure
+        members[names.message] = message
+    return is_sure
 
 
 def _round_trips(shown: Mapping[str, Any], names: _Names, data: bytes, codec: TopicCodec | None) -> bool:
@@ -245,7 +244,7 @@ def _round_trips(shown: Mapping[str, Any], names: _Names, data: bytes, codec: To
     if number and codec and not codec.schema(number).is_canonical:
         return False
     try:
-        return _bytes(load_json(json_line(shown), parse_int=_rounded), names.readable, codec) == data
+        return _bytes(load_json(payload_json(shown), parse_int=_rounded), names.readable, codec) == data
     except LimitError:
         raise
     except (MessagingError, ValueError, OverflowError):
@@ -261,7 +260,9 @@ def _bytes(content: Mapping[str, Any], name: str, codec: TopicCodec | None) -> b
             raise RecordDocumentError(f"{name}Base64 is not valid base64") from None
         can_compare = name in content and (codec is not None or schema is None)
         names = _KEY if name == "key" else _VALUE
-        shown = _shown(names, data, None if schema is None else codec)[0] if can_compare else {}
+        shown: dict[str, Any] = {}
+        if can_compare and not _add_readable(shown, names, data, None if schema is None else codec):
+            refuse_deep(shown)
         if can_compare and _compared(content[name]) != _compared(shown.get(name)):
             raise RecordDocumentError(
                 f"{name} and {name}Base64 are not the same: take out the one that is wrong"
@@ -272,14 +273,14 @@ def _bytes(content: Mapping[str, Any], name: str, codec: TopicCodec | None) -> b
         if codec is None:
             raise RecordDocumentError(f"{name}Schema needs a Schema Registry")
         if not re.fullmatch(r"[0-9]{1,10}", str(schema)):
-            raise RecordDocumentError(f"{name}Schema is {json_line(schema)}, and takes the id of a schema")
+            raise RecordDocumentError(f"{name}Schema is {payload_json(schema)}, and takes the id of a schema")
         writer = codec.schema(int(schema))
         message = content.get(f"{name}Message")
         return (writer.for_message(str(message)) if message else writer).write_saved(value)
     if value is None:
         return None
     try:
-        return (value if isinstance(value, str) else json_line(value)).encode()
+        return (value if isinstance(value, str) else payload_json(value)).encode()
     except UnicodeEncodeError:
         raise RecordDocumentError(f"{name} has half of a surrogate pair, which UTF-8 cannot encode") from None
 
@@ -290,7 +291,7 @@ def _compared(value: Any) -> Any:
     def number(text: str) -> tuple[float]:
         return (float(text),)
 
-    return json.loads(json_line(value), parse_int=number, parse_float=number)
+    return json.loads(payload_json(value), parse_int=number, parse_float=number)
 
 
 def _header(name: str, value: bytes | None) -> dict[str, Any]:
@@ -303,35 +304,3 @@ def _header(name: str, value: bytes | None) -> dict[str, Any]:
 def _rounded(text: str) -> int:
     number = int(text)
     return number if abs(number) <= MOST_EXACT else int(float(text))
-
-
-def _plain(value: bytes | Decimal) -> str | float:
-    return float(value) if isinstance(value, Decimal) else value.decode("latin-1")
-
-
-_on_one_line = make_encoder(
-    markers=None,
-    default=_plain,
-    encoder=encode_basestring,
-    indent=None,
-    key_separator=":",
-    item_separator=",",
-    sort_keys=False,
-    skipkeys=False,
-    allow_nan=False,
-)
-"""`json.JSONEncoder` creates this anew for each text, which takes a third of the time for a small message."""
-_ON_LINES = json.JSONEncoder(ensure_ascii=False, indent=2, default=_plain)
-_NOT_FINITE = re.compile("(NaN|-?Infinity)$")
-
-
-def _without_nan(value: Any) -> Any:
-    if isinstance(value, dict):
-        return {name: _without_nan(inner) for name, inner in value.items()}
-    if isinstance(value, list):
-        return [_without_nan(inner) for inner in value]
-    if isinstance(value, float) and not math.isfinite(value):
-        if math.isnan(value):
-            return "NaN"
-        return "Infinity" if value > 0 else "-Infinity"
-    return value

@@ -42,12 +42,14 @@ def scan(
     *,
     until: Callable[[], bool] = lambda: False,
     before_waiting: Callable[[], None] = lambda: None,
+    keys: Mapping[bytes | None, bool] | None = None,
 ) -> Iterator[Record]:
     """Records of partitions, in order within each; only committed ones unless `client` says otherwise.
 
     `client` has librdkafka's settings for the cluster. Without an `end` it stops only once `until` is true,
     with a `deadline` it raises a LateError. It returns at most `most` records of each partition. At a damaged
     batch it raises a DamagedBatchError. It calls `before_waiting` once all that has arrived is taken.
+    It leaves out records for which `keys` has False.
     """
     left = {partition: most for partition in begin if end is None or begin[partition] < end[partition]}
     if not left:
@@ -83,6 +85,8 @@ def scan(
                 last = end[partition] - 1 if end else float("inf")
                 wanted = run[: bisect_right(run, last, key=_offset)][: int(min(len(run), left[partition]))]
                 left[partition] -= len(wanted)
+                if keys is not None:
+                    wanted = [message for message in wanted if keys[message.key()]]
                 records = _records(partition, wanted)
                 yield from _in_time(records, deadline) if deadline else records
                 if not left[partition] or (end and (not run or run[-1].offset() >= last)):

@@ -6,8 +6,8 @@ from typing import Any
 import typer
 
 from messaging.admin.codec import TopicCodec
+from messaging.admin.json_text import json_line
 from messaging.admin.matching import text_of
-from messaging.admin.record import json_line
 from messaging.cli.output import Form, note, options
 from messaging.texts.text import visible, visible_in_json
 

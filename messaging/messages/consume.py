@@ -9,7 +9,7 @@ from messaging.admin.codec import TopicCodec
 from messaging.admin.messages import newest
 from messaging.admin.model import Offsets, Record
 from messaging.admin.positions import parse_range
-from messaging.admin.record import Selection, documents
+from messaging.admin.record import KeyScreen, Selection, documents
 from messaging.admin.scan import scan
 from messaging.kafka.model import PartitionId
 
@@ -34,12 +34,14 @@ def read(
     With `added`, `follow` also reads the partitions that the topic gets meanwhile. `raw` and `is_exact` are
     as for `document`. It calls `before_waiting` whenever the next message may take a while.
     """
+    is_by_key = partitions and set(match.parts) == {"key"}
+    keys = KeyScreen(partitions[0][0], codec, match, raw=raw) if is_by_key else None
 
     def matching(records: Iterator[Record]) -> Iterator[dict[str, Any]]:
         return documents(records, codec, match, raw=raw, is_exact=is_exact)
 
     def between(begin: Offsets, end: Offsets) -> Iterator[dict[str, Any]]:
-        return matching(scan(cluster.client, begin, end, before_waiting=before_waiting))
+        return matching(scan(cluster.client, begin, end, before_waiting=before_waiting, keys=keys))
 
     marks = lookup.watermarks(cluster, partitions)
     begin, end = (lookup.offsets(cluster, marks, position) for position in parse_range(offset))

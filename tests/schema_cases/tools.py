@@ -11,6 +11,7 @@ from functools import cache
 
 from messaging.admin import record
 from messaging.admin.codec import TopicCodec
+from messaging.admin.json_text import json_line
 from messaging.admin.model import Record
 from messaging.errors import CommandError
 from messaging.messages.produce.records import Outgoing
@@ -47,7 +48,7 @@ def consume_shows_and_produce_copies(case):
         newest_key = registry.latest("t-key").id
         codec = TopicCodec(registry)
         for schema, message in messages:
-            text = record.json_line(record.document(message, codec))
+            text = json_line(record.document(message, codec))
             expected = shown(schema, message.value[HEADER:])
             where = (case.name, schema, text)
             printed = json.loads(text)
@@ -69,7 +70,7 @@ def produce_converts_old_keys_as_java_resolves_them_or_refuses(case):
     *_, (_, messages) = _stages(case, registry)
     codec = TopicCodec(registry)
     for value, (_, message) in zip(case.values, messages, strict=False):
-        line = record.json_line(record.document(message, codec))
+        line = json_line(record.document(message, codec))
         try:
             copy = Outgoing("t", codec).saved(line)
         except CommandError:  # such as for a removed field
@@ -100,7 +101,7 @@ def produce_writes_what_consume_shows(case):
         for _, message in (pair for pair in messages if pair[0] == newest):
             if not can_be_typed(newest, message.value[HEADER:]):
                 continue
-            text = record.json_line(record.document(message, codec)["value"])
+            text = json_line(record.document(message, codec)["value"])
             written = Outgoing("t", codec, key=text).typed(text)
             for part in ("key", "value"):
                 data = getattr(message, part)

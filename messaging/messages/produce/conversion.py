@@ -14,6 +14,7 @@ from typing import Any
 from uuid import UUID
 
 from messaging.admin import record
+from messaging.admin.json_text import payload_json
 from messaging.errors import ResolutionError
 from messaging.languages.avro.language import AvroCoder
 from messaging.languages.interface import AVRO, JSON, PROTOBUF
@@ -109,7 +110,7 @@ def is_same_json(first: Any, second: Any) -> bool:
 
 def as_json(value: Any) -> Any:
     """Return a decoded value as a saved record has it."""
-    return record.parse_json(record.json_line(value))
+    return record.parse_json(payload_json(value))
 
 
 def _says_the_same(copy: Copy, data: bytes, relabelled: bytes, target: Coder) -> bool:

@@ -11,6 +11,7 @@ from messaging import languages
 from messaging.admin import other_tools, record
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.codec import TopicCodec
+from messaging.admin.json_text import payload_json
 from messaging.admin.subjects import pretty
 from messaging.admin.timed_reads import Deadline, attempt
 from messaging.errors import CommandError, MessagingError, unknown
@@ -149,14 +150,14 @@ class Outgoing:
         )
         parts = {}
         if value is not None and (schema := self._value_schema):
-            text = value if isinstance(value, str) and schema.fields is not None else record.json_line(value)
+            text = value if isinstance(value, str) and schema.fields is not None else payload_json(value)
             has_key = self._key is not None or any(
                 content.get(name) is not None for name in ("key", "keyBase64")
             )
             message = self._message(text, None, schema, None if has_key else self._key_schema)
             parts = {part: data for part, data in message.items() if data is not None}
         if key is not None and (schema := self._key_schema):
-            parts["key"] = _key(key if isinstance(key, str) else record.json_line(key), schema)
+            parts["key"] = _key(key if isinstance(key, str) else payload_json(key), schema)
         return parts
 
     def refuse_plain_among_encoded(self, cluster: KafkaReader) -> None:

@@ -19,9 +19,10 @@ from messaging.admin import dead_letters, lookup
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
+from messaging.admin.json_text import json_line
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Record
-from messaging.admin.record import json_line, name_of, parts_of
+from messaging.admin.record import name_of, parts_of
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import ReadError
 from messaging.conventions.naming import REPLAY_PREFIX, REPLAYS_TOPIC

@@ -4,6 +4,7 @@ import json
 
 from messaging.admin import record
 from messaging.admin.codec import TopicCodec
+from messaging.admin.json_text import json_line
 from messaging.admin.model import Record
 from messaging.registry.client import RegisteredSchema
 
@@ -58,4 +59,4 @@ class Registry:
 
 def consumed(registry, value=b"v", key=None, topic="t"):
     message = Record(topic=topic, partition=0, offset=0, key=key, value=value)
-    return json.loads(record.json_line(record.document(message, TopicCodec(registry))))
+    return json.loads(json_line(record.document(message, TopicCodec(registry))))

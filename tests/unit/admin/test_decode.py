@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from messaging.admin import record
 from messaging.admin.decode import MAX_PARSED_BYTES, MAX_TEXT, contains_text, decode
+from messaging.admin.json_text import json_line
 from messaging.admin.model import Record
 from messaging.admin.timed_reads import attempt
 from messaging.registry.client import RegisteredSchema, SchemaReference
@@ -68,9 +69,7 @@ def test_page_shows_the_same_value_as_the_json_output(message):
         schema = Schema(1, text)
     except WireError:  # lists whose items take no bytes
         return
-    printed = record.json_line(
-        record.document(Record(topic="t", partition=0, offset=0, value=data), Known(schema))
-    )
+    printed = json_line(record.document(Record(topic="t", partition=0, offset=0, value=data), Known(schema)))
 
     shown = decode(data, lambda _: (schema, None), most=MAX_PARSED_BYTES)
 

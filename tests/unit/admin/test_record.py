@@ -9,12 +9,15 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from messaging.admin import record
+from messaging.admin.codec import TopicCodec
+from messaging.admin.json_text import json_line
+from messaging.admin.matching import Match
 from messaging.admin.model import Record
 from messaging.errors import MessagingError
 from messaging.languages.avro.scalars import varint
 from messaging.registry.wire import Schema, WireError
 from tests.unit.admin.avro_messages import messages
-from tests.unit.admin.known import Known
+from tests.unit.admin.known import Known, Registry
 
 
 def numbered(types):
@@ -24,11 +27,24 @@ def numbered(types):
 
 def through_json(data, codec, **reading):
     shown = record.document(Record(topic="t", partition=0, offset=0, key=data, value=data), codec)
-    text = record.json_line(shown)
+    text = json_line(shown)
     text.encode()
     again = record.producer_arguments(json.loads(text, **reading), codec)
     assert again["key"] == again["value"]
     return again["value"]
+
+
+class NeverSure(Schema):
+    """Leaves each message to the comparison."""
+
+    def read_saved(self, data):
+        return self.read(data, logical=False), False
+
+
+def assert_sure_changes_nothing(data, text):
+    message = Record(topic="t", partition=0, offset=0, value=data)
+    sure, compared = (record.document(message, Known(kind(1, text))) for kind in (Schema, NeverSure))
+    assert json_line(sure) == json_line(compared)
 
 
 def refused_constant(name):
@@ -49,6 +65,7 @@ def test_avro_record_round_trips_through_a_strict_json_parser_that_rounds(messag
         return
 
     assert through_json(data, Known(schema), parse_int=rounded, parse_constant=refused_constant) == data
+    assert_sure_changes_nothing(data, text)
 
 
 @pytest.mark.parametrize(
@@ -96,6 +113,7 @@ def test_changed_avro_record_round_trips_too(message, draws):
     data = data[:at] + draws.draw(st.sampled_from([*padded, b"\1", b"\2", b"\xff"])) + data[at + 1 :]
 
     assert through_json(data, Known(schema), parse_int=rounded, parse_constant=refused_constant) == data
+    assert_sure_changes_nothing(data, text)
 
 
 def test_value_of_a_recursive_schema_that_is_too_deep_to_be_read_again_is_shown_as_bytes():
@@ -138,7 +156,7 @@ def test_nan_is_a_text_in_json():
         Record(topic="t", partition=0, offset=0, value=b"\0\0\0\0\1" + struct.pack("<d", math.nan)), codec
     )
 
-    assert json.loads(record.json_line(shown))["value"] == {"f0": "NaN"}
+    assert json.loads(json_line(shown))["value"] == {"f0": "NaN"}
 
 
 def price(value, precision=10, scale=2):
@@ -184,3 +202,24 @@ def test_document_that_is_not_a_record_is_refused(content):
 
 def test_null_value_gives_a_tombstone():
     assert record.producer_arguments({"key": "k", "value": None}, None)["value"] is None
+
+
+def test_saved_json_without_a_schema_keeps_the_spelling_of_its_numbers():
+    assert record.producer_arguments({"value": [1e-7, 1e-5]}, None)["value"] == b"[1e-07,1e-05]"
+    assert through_json(b"[1e-07,1e-05]", None) == b"[1e-07,1e-05]"
+
+
+@pytest.mark.parametrize("raw", [False, True])
+@pytest.mark.parametrize("subject", ["t-key", "t-value", "other-key"])
+@pytest.mark.parametrize("pattern", ["a", "AAAAAAECYQ==", "null", "*"])
+def test_key_screen_passes_the_chosen_records_and_no_others_if_a_subject_decides(pattern, subject, raw):
+    registry = Registry()
+    header = registry.add(subject, '"string"')
+    codec = TopicCodec(registry)
+    match = Match(keys=[pattern])
+    screen = record.KeyScreen("t", codec, match, raw=raw)
+
+    for key in (None, b"", b"a", b"b", b"a" * 300, header + b"\2a", header + b"\2b", header + b"\4"):
+        for value in (None, b"plain", header + b"\2v"):
+            is_chosen = match(record.document(Record("t", 0, 0, None, key, value), codec, raw=raw))
+            assert screen[key] == is_chosen or (screen[key] and subject == "other-key"), (key, value)

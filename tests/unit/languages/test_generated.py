@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from messaging.admin.record import json_line, parse_json
+from messaging.admin.json_text import json_line
+from messaging.admin.record import parse_json
 from messaging.registry.check import subject_from_inputs, subject_to_inputs
 from messaging.streams import schema_history, stream_docs
 from tests.schema_cases.languages import cases, is_valid
