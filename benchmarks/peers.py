@@ -1,7 +1,7 @@
 """Every interface that handles messages beside its peer, in turns, on a running development platform.
 
-Prints the processor time for a message, and how many times as fast as the peer we are. Needs node and npm.
-It deletes its topics and subjects.
+Prints the processor time for a message, and how many times as fast as the peer we are. Needs node, npm and
+Mosquitto. It deletes its topics and subjects.
 """
 
 import argparse

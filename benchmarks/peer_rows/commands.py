@@ -62,7 +62,7 @@ def _of_sensor(sample: Sample, messages: int) -> int:
 
 @contextmanager
 def _consume(sample: Sample, form: str, by: str, bench: Bench) -> Iterator[Sides]:
-    messages = bench.scaled(_SCANNED if by == "key" else sample.messages)
+    messages = bench.scaled(_SCANNED if by == "key" else 3 * sample.messages)
     lines = _of_sensor(sample, messages) if by else messages
     options = (f"--{by}", _FILTERS[by]) if by else ()
     with bench.stream(sample, messages=messages) as topic:
@@ -156,7 +156,7 @@ def _found_by_console(bench: Bench, topic: str, by: str) -> int:
 
 @contextmanager
 def _search(sample: Sample, by: str, bench: Bench) -> Iterator[Sides]:
-    messages = bench.scaled(sample.messages)
+    messages = bench.scaled(2 * sample.messages)
     hits = _of_sensor(sample, messages)
     with bench.stream(sample, messages=messages) as topic:
         theirs = partial(_script, "consume", bench.brokers, bench.registry, topic, messages, "json", by)
