@@ -20,8 +20,10 @@ from messaging.client.placement import DEFAULT, Placement
 class Chain:
     """Deliveries that a consumer has not waited for. None may be written behind one that it will repeat."""
 
+    has_dead_letters: bool
+    """If so, a message that is refused for its content is never sent again, and leaves no gap."""
     broken_at: int | None = None
-    """The first place in the chain whose message was refused, and not for its content."""
+    """The first place in the chain that has a gap."""
 
 
 class Receiver(Protocol):
@@ -155,8 +157,13 @@ class Delivery(LightFuture[int]):
             self._unseen.add(self, error)
         self.set_exception(error)
         # Only now: a consumer that joins it to a chain meanwhile looks at the error afterwards.
-        if self.chain and not self.is_behind_gap and not isinstance(error, InvalidMessage):
-            self.chain.broken_at = self.place_in_chain
+        chain = self.chain
+        if (
+            chain
+            and not self.is_behind_gap
+            and not (chain.has_dead_letters and isinstance(error, InvalidMessage))
+        ):
+            chain.broken_at = self.place_in_chain
 
     def _stop_watching(self) -> None:
         if not self._is_done:

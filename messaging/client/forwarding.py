@@ -37,10 +37,10 @@ class Call:
 class Lead:
     """The unfinished calls of a partition, oldest first."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, has_dead_letters: bool) -> None:
         self.calls: deque[Call] = deque()
         self._bytes = 0
-        self._chain = Chain()
+        self._chain = Chain(has_dead_letters)
         self._senders: dict[str, object] = {}
         """The producer that has written to each topic since the last failure; None if several have."""
         self._went_on_at = 0.0
@@ -50,7 +50,7 @@ class Lead:
         for delivery in call.deliveries:
             may_go_on &= self._senders.get(delivery.topic) is delivery.sender
         if not self.calls:
-            self._chain = Chain()
+            self._chain = Chain(self._chain.has_dead_letters)
         if may_go_on or self.calls:
             for delivery in call.deliveries:
                 delivery.place_in_chain = call.records[0].offset()

@@ -45,7 +45,7 @@ class Processor:
         self._rules = work.rules
         self._partition = partition
         self._steps = Steps(work, partition)
-        self._lead = Lead()
+        self._lead = Lead(has_dead_letters=work.rules.dead_letters)
 
     def process(self, records: Records, *, has_more: bool = False) -> None:
         """Finishes a batch; without `batch_size`, one record after another.

@@ -244,6 +244,8 @@ class Producer:
             Undelivered: messages were refused, and nobody has looked at their results.
             SettingsError: instead of Undelivered, if an operator must remove the cause.
         """
+        if self._turns.is_callers:
+            raise SettingsError("close() would wait forever in a delivery's callback: call it elsewhere")
         atexit.unregister(self._close_at_exit)
         if self._is_closed or self._origin.is_forked():
             return

@@ -94,7 +94,7 @@ def of_message(
         return _of_timestamp(error, topic, timestamp)
     if code == KafkaError._UNKNOWN_PARTITION and partition is not None:  # noqa: SLF001
         return RefusedPartition(error, _partition_missing(topic, partition))
-    if code == KafkaError._MSG_TIMED_OUT or code in _INTERRUPTED:  # noqa: SLF001
+    if code == KafkaError._MSG_TIMED_OUT or code in _INTERRUPTED or delivery.is_behind_gap:  # noqa: SLF001
         where = settings.get("bootstrap.servers")
         cause = f", so send it again: {error.str()}" if code in _INTERRUPTED else ""
         late = f"Kafka at {where} did not take a message for {topic} in time{cause}"

@@ -16,7 +16,7 @@ const record = (offset) => ({ topic: "t", partition: 0, offset, timestamp: 0, ke
 const PRODUCER = () => undefined;
 
 /** A partition with so many records, whose handler returns deliveries that the test completes. The first is acknowledged. */
-async function forwarder(t, count, result = (send) => send()) {
+async function forwarder(t, count, result = (send) => send(), options = {}) {
   t.mock.method(performance, "now", () => 1);
   const sent = [];
   const dead = [];
@@ -38,6 +38,7 @@ async function forwarder(t, count, result = (send) => send()) {
     attempts: 5,
     delays: [0],
     watch: () => undefined,
+    ...options,
   });
   const partition = new Partition({ topic: "t", partition: 0 }, processor.take.bind(processor), () => undefined, { size: 1 });
   const take = async (...offsets) => {
@@ -97,6 +98,18 @@ test("a message that is refused for its content becomes a dead letter, and repea
   await reaches(3);
   await take();
   assert.deepEqual(dead, [1]);
+});
+
+test("without dead letters, such a message holds back the later ones", async (t) => {
+  const { partition, take, reaches } = await forwarder(t, 3, undefined, { letters: undefined });
+  const [first, second] = await take(1, 2);
+
+  first.reject(new InvalidMessage("too large"));
+  assert.equal(second.isBehindGap, true);
+  second.reject(new Unavailable("held back"));
+
+  await reaches(1);
+  assert.ok(partition.error instanceof InvalidMessage);
 });
 
 for (const fails of [false, true]) {

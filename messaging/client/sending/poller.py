@@ -184,7 +184,8 @@ class Poller:
     ) -> bool:
         """Whether librdkafka has taken or refused the message; False if it is full or has stopped."""
         if delivery.is_expired or (delivery.chain and delivery.is_behind_gap):
-            self._refuse(Outgoing(delivery, value, key, headers), KafkaError(_TIMED_OUT))
+            code = _TIMED_OUT if delivery.is_expired else _PURGED[0]
+            self._refuse(Outgoing(delivery, value, key, headers), KafkaError(code))
             return True
         place = delivery.placement
         delivery.receiver = self

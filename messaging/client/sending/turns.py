@@ -33,6 +33,11 @@ class Turns:
         self._messages = 0
         self._ended: queue.SimpleQueue[None] = queue.SimpleQueue()
 
+    @property
+    def is_callers(self) -> bool:
+        """Whether the caller is a callback of one of this producer's deliveries."""
+        return bool(self.lock._is_owned())  # type: ignore[attr-defined]  # noqa: SLF001 - as Condition asks
+
     def begin(self, poller: object) -> None:
         """Waits for the turn."""
         self.lock.acquire()

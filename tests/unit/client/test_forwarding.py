@@ -27,7 +27,8 @@ from tests.support.course import build_node_client
 from tests.support.harness import wait_for
 
 PRODUCE = 0
-TOPIC_REFUSED = 29
+TOPIC_REFUSED, UNKNOWN_ERROR, OUT_OF_ORDER = 29, -1, 45
+"""Kafka refuses the request after a refused one as out of order; the mock has to be told."""
 
 
 def records(count):
@@ -126,6 +127,18 @@ def test_a_message_that_is_refused_for_its_content_becomes_a_dead_letter_and_rep
     assert (running.dead, running.sent.empty()) == ([1], True)
 
 
+def test_without_dead_letters_such_a_message_holds_back_the_later_ones(forwarder):
+    running = forwarder(3, dead_letters=False)
+    first, second = running.take(1, 2)
+
+    first.refuse(error := InvalidMessage("too large"))
+    assert second.is_behind_gap
+    second.refuse(Unavailable("held back"))
+
+    assert running.partition.join(10)
+    assert (running.partition.next, running.partition.crash) == (1, error)
+
+
 @pytest.mark.parametrize("fails", [False, True])
 def test_a_partition_is_given_up_only_after_all_of_its_deliveries(forwarder, fails):
     """Otherwise they could land behind those of its next consumer."""
@@ -210,7 +223,7 @@ def test_one_key_is_forwarded_in_order_although_kafka_refuses_a_batch(
     def forward(message):
         nonlocal most_under_way
         if message.offset == count // 2 and message.offset not in deliveries:
-            broker.refuse(PRODUCE, TOPIC_REFUSED)
+            broker.refuse(PRODUCE, TOPIC_REFUSED, OUT_OF_ORDER)
         deliveries[message.offset] = producer.send_bytes(target, b"%d" % message.offset, b"one")
         recent = (deliveries[offset] for offset in range(max(0, message.offset - 9), message.offset + 1))
         most_under_way = max(most_under_way, sum(not each.done() for each in recent))
@@ -277,7 +290,7 @@ def test_node_js_does_the_same(broker, topic, send_keys):
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as node:
         try:
             assert node.stdout.readline()
-            broker.refuse(PRODUCE, TOPIC_REFUSED)
+            broker.refuse(PRODUCE, UNKNOWN_ERROR, OUT_OF_ORDER)
             node.communicate(b"\n", timeout=60)
         finally:
             node.kill()

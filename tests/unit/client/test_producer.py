@@ -345,12 +345,13 @@ def test_flush_reports_each_refused_message_once(broker, topic):
             assert delivery.exception()
 
 
-def test_flush_in_a_deliverys_callback_is_refused(broker, topic):
+@pytest.mark.parametrize("method", ["flush", "close"])
+def test_waiting_for_the_producer_in_a_deliverys_callback_is_refused(broker, topic, method):
     errors = []
 
     def flush(_):
         with pytest.raises(SettingsError, match="callback") as refused:
-            producer.flush()
+            getattr(producer, method)()
         errors.append(refused.value)
 
     broker.stop()

@@ -28,7 +28,7 @@ interface Call {
 export class Lead {
   readonly calls: Call[] = [];
   #bytes = 0;
-  #chain: Chain = { brokenAt: Infinity };
+  #chain: Chain = { hasDeadLetters: true, brokenAt: Infinity };
   /** The producer that has written to each topic since the last failure; null if several have. */
   readonly #senders = new Map<string, unknown>();
   #wentOnAt = 0;
@@ -37,10 +37,10 @@ export class Lead {
   constructor(readonly finish: (record: Rec) => void) {}
 
   /** Takes the newest call, and returns whether another one may begin before it is finished. */
-  add(record: Rec, attempt: Attempt, mayGoOn: boolean): boolean {
+  add(record: Rec, attempt: Attempt, mayGoOn: boolean, hasDeadLetters: boolean): boolean {
     const deliveries = (attempt && deliveriesOf(attempt)) ?? [];
     mayGoOn &&= attempt === undefined || (deliveries.length > 0 && deliveries.every((each) => this.#mayFollow(each)));
-    if (!this.calls.length) this.#chain = { brokenAt: Infinity };
+    if (!this.calls.length) this.#chain = { hasDeadLetters, brokenAt: Infinity };
     for (const delivery of deliveries) delivery.joinChain(this.#chain, record.offset);
     this.calls.push({ record, attempt, deliveries, began: this.#wentOnAt });
     this.#bytes += record.value?.length ?? 0;

@@ -79,7 +79,7 @@ export class Processor {
   }
 
   #goOn(record: Rec, attempt: Attempt, lead: Lead, gone: AbortSignal): boolean | Promise<boolean> {
-    const mayGoOn = lead.add(record, attempt, !this.work.breaker.isOpen);
+    const mayGoOn = lead.add(record, attempt, !this.work.breaker.isOpen, this.work.letters !== undefined);
     if (!mayGoOn || lead.isOldestDue) return this.#catchUp(lead, gone, !mayGoOn);
     lead.noteGoingOn();
     return true;

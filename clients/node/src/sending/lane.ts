@@ -18,6 +18,8 @@ import { MOST_PARKED, Screen } from "./screen";
 import { isIdempotent } from "../settings";
 import type { KafkaError, Settings } from "../transport";
 
+/** The lowest of Kafka's codes; librdkafka's own are lower. */
+const UNKNOWN_SERVER_ERROR = -1;
 const QUEUE_FULL = -184;
 const TIMED_OUT = -192;
 const PURGED = -152;
@@ -240,11 +242,11 @@ export class Lane implements Carrier {
     if (!message) return;
     run.underWay.delete(message.number);
     run.bytes -= message.size;
-    const isOfKafka = !error || error.code > 0;
+    const isOfKafka = !error || error.code >= UNKNOWN_SERVER_ERROR;
     run.hasWorked ||= isOfKafka;
     if (isOfKafka) this.#credit.earn(message.size);
     // librdkafka stops at each refusal by Kafka.
-    if (error && error.code > 0) run.mayResend = true;
+    if (error && isOfKafka) run.mayResend = true;
     if (!error && offset < 0 && isIdempotent(this.settings)) {
       // librdkafka has only concluded it from a later batch, which is wrong for a partition's first.
       message.reject(timedOut(message.record.topic, this.settings));

@@ -15,7 +15,9 @@ export interface Carrier {
 
 /** Messages that a consumer has not waited for. None may be written behind one that it will repeat. */
 export interface Chain {
-  /** The first place in the chain whose message was refused, and not for its content. */
+  /** If so, a message that is refused for its content is never sent again, and leaves no gap. */
+  hasDeadLetters: boolean;
+  /** The first place in the chain that has a gap. */
   brokenAt: number;
 }
 
@@ -99,7 +101,8 @@ export class Pending {
   }
 
   #fail(error: unknown): void {
-    if (this.#chain && !this.isBehindGap && !(error instanceof InvalidMessage)) this.#chain.brokenAt = this.#placeInChain;
+    const chain = this.#chain;
+    if (chain && !this.isBehindGap && !(chain.hasDeadLetters && error instanceof InvalidMessage)) chain.brokenAt = this.#placeInChain;
     this.promise.reject(error);
   }
 
