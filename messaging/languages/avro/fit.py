@@ -57,8 +57,6 @@ def fit_of(type_: Mapping[str, Any]) -> Callable[[Any], Fit]:
     exact = own if logical == "decimal" else (own, _PYTHON[kind])
 
     def fit(value: Any) -> Fit:
-        if isinstance(value, bool):
-            return Fit.COMPLETE if kind == "boolean" else Fit.ANY
         if isinstance(value, datetime | time):
             return _fit_of_time(value, logical)
         if isinstance(value, exact):

@@ -118,6 +118,8 @@ def integer(type_: Mapping[str, Any]) -> Encode:
 
     def encode(out: bytearray, value: Any) -> None:
         if type(value) is not int:
+            if isinstance(value, bool):
+                raise misfit(value, type_)
             try:
                 value = (
                     _whole(value, earliest, end)
@@ -169,6 +171,8 @@ def _as_float(value: Any) -> Any:
     """Raises an OverflowError for a finite number that would become infinite, or another integer."""
     if type(value) is int and abs(value) <= EXACT_BELOW:
         return value
+    if isinstance(value, bool):
+        raise ValueError("it is no number")  # noqa: TRY004 - as for any text that is no number
     if is_lost_in_double(Decimal(value) if isinstance(value, str) and _INTEGER.fullmatch(value) else value):
         raise OverflowError
     number = float(value) if isinstance(value, str | Decimal) else value

@@ -67,6 +67,9 @@ def test_a_decimal_field_accepts_integers_and_negative_numbers():
         ("int", 2**31), ("long", 2**63), ("long", 12.7), ("int", "7"), (["null", "int"], "7"),
         ("float", 1e300), ("boolean", "false"), ("boolean", 0), ("null", 0), ("string", 7),
         ("string", "\ud800"), ("bytes", "€"),
+        ("int", False), ("long", True), ("float", True), ("double", False), (MOMENT, True),
+        (["null", "long", "string"], False), (["null", "double"], True),
+        ({"type": "array", "items": "long"}, [1, True]),
         (KIND, "DUCK"), ({"type": "fixed", "name": "F", "size": 2}, b"abc"),
         ({"type": "array", "items": "string"}, "abc"), ({"type": "map", "values": "int"}, {"a": "b"}),
         ({"type": "string", "logicalType": "uuid"}, "x"), (["null"], 5),
@@ -116,6 +119,16 @@ def test_a_named_union_branch_is_kept_through_decoding_and_encoding(value):
     assert schema.write(reading)[:-1] == data[:-1]
     assert schema.write(deepcopy(reading)) == schema.write(reading)
     assert schema.write({"a": {"degrees": 1.0}, "b": 1}) != data
+
+
+@pytest.mark.parametrize("type_", ["long", "double", MOMENT, ["null", "long", "string"]], ids=str)
+def test_a_boolean_in_json_is_no_number(type_):
+    with pytest.raises(WireError, match=r"^a is true"):
+        record(type_).write_json({"a": True})
+
+
+def test_text_for_bytes_has_one_character_per_byte():
+    assert round_trip("bytes", "aÿ") == b"a\xff"
 
 
 def test_a_value_in_a_union_is_encoded_with_the_branch_of_its_python_type():
