@@ -51,3 +51,17 @@ test("JSON is validated as it is written, not as the program has it", () => {
   assert.throws(() => json.write({ n: Object.assign([], { toJSON: () => 1 }) }), /n must be array/);
   assert.throws(() => json.write({ n: [], "\ud800": 1 }), /half of a character/);
 });
+
+test("what JSON cannot hold is named by its path", () => {
+  const json = coder({ id: 1, header: Buffer.alloc(5), schema: "{}", shared: new Map() });
+  const circle = {};
+  circle.a = [circle];
+
+  assert.throws(() => json.write({ a: [1n, NaN] }), /JSON: a\.1 is NaN/);
+  assert.throws(() => json.write({ a: { b: Buffer.alloc(1) } }), /JSON: a\.b is bytes/);
+  assert.throws(() => json.write({ a: [new Date(0), undefined] }), /JSON: a\.1 is undefined/);
+  assert.throws(() => json.write({ a: [null, { b: "\ud800" }] }), /JSON: a\.1\.b has half of a character/);
+  assert.throws(() => json.write({ a: { "\ud800": 1 } }), /JSON: a name in a has half of a character/);
+  assert.throws(() => json.write(Infinity), /JSON: the message is Infinity/);
+  assert.throws(() => json.write(circle), /circular/);
+});

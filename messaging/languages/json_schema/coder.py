@@ -4,7 +4,8 @@ import json
 import math
 import re
 import secrets
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from decimal import Decimal
 from functools import cached_property
 from itertools import islice
@@ -42,6 +43,8 @@ _OUTLINE = bytes.maketrans(b"123456789+E[", b"0000000000e{")
 """Makes all digits alike, and all brackets. A search is then faster than a check of each number."""
 _MANY_DIGITS = b"0" * 200
 """A number with fewer digits is finite, unless its exponent has three."""
+_LONGEST_PART = 200
+"""Of a name or a number in an error message."""
 _EXPLAINED_BYTES = 4096
 """If a device's message is larger than this, only its first fault is reported."""
 
@@ -183,7 +186,10 @@ class JsonCoder(Coder):
         try:
             return self._header + _json(value).encode(errors=errors)
         except (TypeError, ValueError, RecursionError) as error:
-            raise WireError(f"the message is not valid JSON: {error}") from None
+            reason = str(error)
+        with suppress(RecursionError):  # it contains itself, or is too deep
+            reason = next(_unwritable(value, (), errors), reason)
+        raise WireError(f"the message is not valid JSON: {reason}")
 
     def _parsed(self, data: bytes, *, is_valid: bool) -> tuple[str, Any, Any]:
         """The text of a message, its value, and that value for a validator."""
@@ -245,6 +251,39 @@ def _json(value: Any) -> str:
     """Writes a Decimal with all its digits, which Python's encoder can do only as a string."""
     text = _ENCODER.encode(value)
     return _MARKED.sub(r"\1", text) if _DIGITS in text else text
+
+
+def _unwritable(value: Any, path: tuple[Any, ...], errors: str) -> Iterator[str]:
+    """Names the parts that JSON in UTF-8 cannot hold. The encoder does not say where it has failed."""
+    time_limit.check()
+    if isinstance(value, Mapping):
+        for name, member in value.items():
+            if problem := _problem({name: None}, errors):
+                yield f"a name in {_dotted(path)} {problem}"
+            yield from _unwritable(member, (*path, name), errors)
+    elif isinstance(value, list | tuple):
+        for index, item in enumerate(value):
+            yield from _unwritable(item, (*path, index), errors)
+    elif problem := _problem(value, errors):
+        yield f"{_dotted(path)} {problem}"
+
+
+def _problem(value: Any, errors: str) -> str:
+    """Why a single value cannot be written; empty if it can."""
+    try:
+        _json(value).encode(errors=errors)
+    except UnicodeEncodeError:
+        return "has half of a character, which UTF-8 cannot hold"
+    except (TypeError, ValueError) as error:
+        if isinstance(value, float | Decimal):
+            return f"is {str(value)[:_LONGEST_PART]}, and JSON has only finite numbers"
+        return f"cannot be written: {error}"
+    return ""
+
+
+def _dotted(path: tuple[Any, ...]) -> str:
+    names = ".".join(str(name)[:_LONGEST_PART] for name in path)
+    return names.encode(errors="backslashreplace").decode() or "the message"
 
 
 def _plain(value: Any) -> Any:

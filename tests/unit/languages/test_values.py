@@ -229,3 +229,29 @@ def test_writing_json_with_a_number_in_quotes_keeps_it_exact(field, text, number
 def test_writing_json_with_a_text_that_does_not_fit_names_the_field(field, text):
     with pytest.raises(WireError, match=field):
         coder(PROTOBUF, METER).write_json({field: text})
+
+
+@pytest.mark.parametrize(
+    ("value", "reason"),
+    [
+        ({"d": float("nan")}, "d is nan"),
+        ({"a": [1, {"b": (0, float("-inf"))}]}, "a.1.b.1 is -inf"),
+        (float("inf"), "the message is inf"),
+        ({"a": {"b": b"x"}}, "a.b cannot be written: .* JSON has no bytes"),
+        ({"a": ["ü", "\ud800"]}, "a.1 has half of a character"),
+        ({"a": {"\ud800": 1}}, "a name in a has half of a character"),
+        ({"a": {b"x": 1}}, "a name in a cannot be written"),
+    ],
+    ids=ascii,
+)
+def test_writing_what_json_cannot_hold_names_its_path(value, reason):
+    with pytest.raises(WireError, match=f"not valid JSON: {reason}"):
+        coder(JSON, "{}").write(value)
+
+
+def test_writing_json_that_contains_itself_is_refused():
+    value = {}
+    value["a"] = [value]
+
+    with pytest.raises(WireError, match="Circular"):
+        coder(JSON, "{}").write(value)

@@ -7,10 +7,11 @@ import { Inspector, type Members, placeOf, put } from "./members";
 import { compiled, normalForm, passes } from "./validation";
 import { type Dialect, DIALECTS, exact, isPlain, judged, LARGE, MAY_BE_LARGE, withWholeCharacters } from "./values";
 import { type Coder, failureOf, HEADER, Mismatch, type Source, UnknownMember } from "../language";
-import { readUtf8, utf8Of } from "../utf8";
+import { isText, readUtf8, utf8Of } from "../utf8";
 import { isInstance, isObject, text } from "../values";
 
 const DEEPEST = 100;
+const HALF_CHARACTER = "has half of a character, which UTF-8 cannot hold";
 /** Python parses no longer whole number. */
 const MOST_DIGITS = 4300;
 const TOO_LARGE = 10n ** BigInt(MOST_DIGITS);
@@ -72,12 +73,12 @@ class JsonCoder implements Coder {
     try {
       const isUsual = isPlain(value, DEEPEST);
       let json = isUsual ? JSON.stringify(value) : jsonOf(value);
-      if (withWholeCharacters(json) !== json) throw new Error("a text has half of a character, which UTF-8 cannot hold");
+      if (withWholeCharacters(json) !== json) throw new Error(`a text ${HALF_CHARACTER}`);
       const holder: [unknown] = isUsual ? [value] : judged(json, parsed(json), "current");
       if (!passes(this.#validate, holder)) json = this.#withoutNulls(value, json, holder);
       return utf8Of(json, this.source.header);
     } catch (error) {
-      throw error instanceof InvalidMessage ? error : new InvalidMessage(`the message is not valid JSON: ${(error as Error).message}`);
+      throw error instanceof InvalidMessage ? error : new InvalidMessage(`the message is not valid JSON: ${unwritablePart(value) ?? (error as Error).message}`);
     }
   }
 
@@ -151,16 +152,45 @@ function faults({ errors }: ValidateFunction): string {
   return sentences.join("; ");
 }
 
-/** Refuses what JSON would silently write as something else. */
+/** Names the first part that cannot be written, with its path. Only a refused value pays for the paths. */
+function unwritablePart(value: unknown): string | undefined {
+  const paths = new Map<unknown, string[]>();
+  let fault: string | undefined;
+  function check(this: Record<string, unknown>, name: string, part: unknown): unknown {
+    const parent = paths.get(this);
+    const path = parent ? [...parent, name] : [];
+    const problem = typeof part === "string" && !isText(part) ? HALF_CHARACTER : problemOf(this, name, part);
+    if (!isText(name)) fault ??= `a name in ${parent?.join(".") || "the message"} ${HALF_CHARACTER}`;
+    if (problem) fault ??= `${path.join(".") || "the message"} ${problem}`;
+    if (fault || typeof part !== "object") return null;
+    paths.set(part, path);
+    return part;
+  }
+  try {
+    JSON.stringify(value, check);
+  } catch {
+    // It contains itself, is too deep, or a getter throws: the first error says so.
+  }
+  return fault;
+}
+
+/** Why JSON would silently write a member as something else, if it would. `part` is the member after its `toJSON`. */
+function problemOf(owner: Record<string, unknown>, name: string, part: unknown): string | undefined {
+  if (typeof part === "bigint") return part >= TOO_LARGE || -part >= TOO_LARGE ? `has more than ${MOST_DIGITS} digits` : undefined;
+  if (typeof part === "number" && !Number.isFinite(part)) return `is ${part}, and JSON has only finite numbers`;
+  const given = owner[name];
+  const isOpaque = typeof given === "object" && given !== null && !Array.isArray(given) && !isObject(given) && typeof part !== "string";
+  const isLost = part === undefined && (!name || Array.isArray(owner));
+  return isOpaque || isLost ? `is ${given instanceof Uint8Array ? "bytes" : text(given)}` : undefined;
+}
+
+/** Refuses a member that has a problem, and marks large whole numbers. */
 function writable(this: Record<string, unknown>, name: string, part: unknown): unknown {
-  if (typeof part === "bigint" && (part >= TOO_LARGE || -part >= TOO_LARGE)) throw new Error(`${name || "it"} has more than ${MOST_DIGITS} digits`);
+  const problem = problemOf(this, name, part);
+  if (problem) throw new Error(`${name || "it"} ${problem}`);
   if (typeof part === "bigint") return `${LARGE}${part}`;
   // JavaScript prints 2^62 with zeros at its end, which others read as another whole number.
   if (Number.isInteger(part) && !Number.isSafeInteger(part) && Math.abs(part as number) < 1e21) return `${LARGE}${BigInt(part as number)}`;
-  const given = this[name];
-  const isOpaque = typeof given === "object" && given !== null && !Array.isArray(given) && !isObject(given) && typeof part !== "string";
-  const isLost = (typeof part === "number" && !Number.isFinite(part)) || (part === undefined && (!name || Array.isArray(this)));
-  if (isOpaque || isLost) throw new Error(`${name || "it"} is ${given instanceof Uint8Array ? "bytes" : text(given)}`);
   return part;
 }
 
