@@ -57,7 +57,7 @@ class Field(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Match:
-    """What a message must match. One of the keys and one of the values is enough; empty ones do not count."""
+    """What a message must match. One of the keys and one of the values is enough."""
 
     keys: Sequence[str] = ()
     """The whole key, or the whole value of one of its fields."""
@@ -65,20 +65,20 @@ class Match:
     """As NAME=PATTERN, for a header's whole value."""
     fields: Sequence[Field] = ()
     values: Sequence[str] = ()
-    """A part of the value's text."""
+    """A part of the value's text. Empty ones do not count."""
 
     @cached_property
     def parts(self) -> set[str]:
         """The parts of a message that it looks at."""
-        is_used = {"key": any(self.keys), "headers": self.headers, "value": self.fields or any(self.values)}
+        is_used = {"key": self.keys, "headers": self.headers, "value": self.fields or any(self.values)}
         return {part for part, used in is_used.items() if used}
 
     def __call__(self, message: Mapping[str, Any]) -> bool:
         """Checks a decoded message."""
-        if any(self.keys):
+        if self.keys:
             key = message.get("key", message.get("keyBase64"))
             for pattern in self.keys:
-                if pattern and _is_key(key, pattern):
+                if _is_key(key, pattern):
                     break
             else:
                 return False
@@ -95,7 +95,7 @@ class Match:
         headers = (header.partition("=") for header in self.headers)
         return replace(
             self,
-            keys=[_anywhere(key) for key in self.keys if key],
+            keys=[_anywhere(key) for key in self.keys],
             headers=[f"{name}={_anywhere(pattern)}" for name, _, pattern in headers],
             fields=[Field(path, _anywhere(pattern)) for path, pattern in self.fields],
         )
@@ -130,6 +130,14 @@ def _text(value: Any) -> str:
     return value if isinstance(value, str) else json_line(value)
 
 
+def spelling(value: Any) -> str:
+    """Returns a field's value as a pattern spells it: as it is shown, but bytes and NaN without quotes."""
+    if isinstance(value, str):
+        return value
+    text = json_line(value)
+    return json.loads(text) if text[0] == '"' else text
+
+
 def _anywhere(pattern: str) -> str:
     return pattern and f"*{pattern.strip('*')}*"
 
@@ -157,7 +165,7 @@ def _is_value(value: Any, pattern: str) -> bool:
     """Numbers are compared as numbers, so 21 is 21.0, and times as times. No wildcard matches null."""
     if value is None:
         return pattern == "null"
-    if is_whole(_text(value), pattern) or _is_time(value, pattern):
+    if is_whole(spelling(value), pattern) or _is_time(value, pattern):
         return True
     if type(value) not in (int, float, DecimalText):
         return False

@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from messaging.admin.matching import Match, has_header, text_of
+from messaging.admin.matching import Match, has_header, spelling
 from messaging.texts.text import shown
 
 _MOST_NAMES = 20
@@ -63,7 +63,7 @@ class NearMisses:
         else:
             for path, pattern in self._unmatched:
                 if path in self._examples:
-                    example = shown(text_of({"value": self._examples[path]}, "value"))
+                    example = shown(spelling(self._examples[path]))
                     yield f"no message has {path}={pattern}. The last one with that field has {example}"
         for name in self._unseen_headers:
             yield f"no message has the header {name}. Give a header as NAME or NAME=VALUE"

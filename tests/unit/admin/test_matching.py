@@ -156,3 +156,13 @@ def test_one_of_several_keys_and_values_is_enough():
 @pytest.mark.parametrize(("pattern", "matches"), [("*", False), ("*u*", False), ("null", True)])
 def test_no_wildcard_matches_null(pattern, matches):
     assert Field("error", pattern).is_in({"value": {"error": None}}) == matches
+
+
+@pytest.mark.parametrize(
+    ("value", "pattern"),
+    [(float("nan"), "NaN"), (float("-inf"), "-Inf*"), (b"\xff", "ÿ"), (b'a"b', 'a"b'), (b"", "")],
+)
+def test_what_is_shown_in_quotes_matches_without_them(value, pattern):
+    assert Field("a", pattern).is_in({"value": {"a": value}})
+    assert Match(keys=[pattern])({"key": {"a": value}})
+    assert not Field("a", f"x{pattern}").is_in({"value": {"a": value}})
