@@ -101,6 +101,8 @@ def _before_command(
 
 _ALIASES = {"ls": "list", "rm": "delete", "info": "describe", "seek": "reset-offsets"}
 """Verbs of other tools."""
+_ONLY_SHOWING = {"list", "describe", "show", "get", "consume", "logs", "endpoints"}
+"""Commands that change nothing, and whose exit code is no verdict."""
 _ALLOWED = {
     "bool_parsing": "It must be true or false, yes or no, on or off, 1 or 0.",
     "int_parsing": "It must be a whole number.",
@@ -150,6 +152,7 @@ class Commands(TyperGroup):
         name, command, rest = super().resolve_command(ctx, args)
         if command and not isinstance(command, Commands) and not ctx.resilient_parsing:
             repeats.check(command.context_class(command, ctx, name, **command.context_settings), rest)
+            options.only_shows = command.name in _ONLY_SHOWING
         return name, command, [*ctx.meta.pop(_PASSED_ON, ()), *rest]
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:

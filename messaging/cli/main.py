@@ -23,6 +23,7 @@ from messaging.cli.command_groups import (
 )
 from messaging.cli.context import ClusterOptions, unfinished_recovery
 from messaging.cli.output import Form, note, one_document, options, say
+from messaging.cli.stdout import OutputError, ReaderGoneError, checked_stdout
 from messaging.docker import context
 from messaging.errors import CommandError, MessagingError
 
@@ -181,8 +182,10 @@ def main() -> None:
     """Run the command line; a known error exits with 1 and one message, with JSON output also as JSON."""
     context.follow(os.environ)
     try:
-        with one_document():
+        with checked_stdout(), one_document():
             app()
-    except MessagingError as error:
+    except ReaderGoneError:
+        sys.exit(0 if options.only_shows else 1)
+    except (MessagingError, OutputError) as error:
         say(f"error: {error}", err=True)
         sys.exit(1)

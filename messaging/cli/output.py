@@ -19,6 +19,7 @@ import typer
 
 from messaging.admin import formats, positions
 from messaging.cli import amounts, context
+from messaging.cli.stdout import ReaderGoneError
 from messaging.errors import MessagingError
 from messaging.texts.text import visible, visible_in_json
 
@@ -40,6 +41,8 @@ class OutputOptions:
     quiet: bool = False
     is_watching: bool = False
     """Whether results repeat, so that each JSON document is one line."""
+    only_shows: bool = False
+    """Whether the command only shows something, so that its reader may leave before the end."""
     held: list[object] | None = None
     """JSON documents that wait for the end of the command; None if they are printed at once."""
 
@@ -102,8 +105,9 @@ def one_document() -> Iterator[None]:
         raise
     finally:
         options.held = None
-        for document in documents:
-            show_json(document)
+        with suppress(ReaderGoneError):  # the command has ended, and keeps its exit code
+            for document in documents:
+                show_json(document)
 
 
 def show(rows: Sequence[Mapping[str, Any]]) -> None:

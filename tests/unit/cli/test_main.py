@@ -153,14 +153,14 @@ MODULES_OF_TOPIC_LIST = """
     admin.alter.groups admin.alter.results admin.alter.topics admin.cluster admin.coordinators
     admin.dead_letters admin.failover admin.formats admin.groups admin.lookup admin.model admin.positions
     admin.scan admin.timed_reads admin.topics cli.amounts cli.command_groups cli.consent cli.context cli.main
-    cli.output cli.repeats cli.topics conventions.client_timeouts conventions.cluster_ids conventions.history
-    conventions.naming conventions.recovered conventions.tokens conventions.urns docker.context docker.daemon
-    docker.errors docker.tunnel errors kafka.configs kafka.damaged_batches kafka.groups kafka.model
-    kafka.offset_order kafka.progress_note kafka.protocol kafka.raw kafka.versions operations.groups
-    operations.topics report.redact security.credentials security.oauth security.oauth_logins security.tls
-    stack.connection stack.platforms stack.project stack.pulumi_cli stack.renaming stack.state_file
-    streams.dead_letters texts.documents texts.spellings texts.text texts.yaml_advice waiting
-    workspace.backends workspace.stack_files
+    cli.output cli.repeats cli.stdout cli.topics conventions.client_timeouts conventions.cluster_ids
+    conventions.history conventions.naming conventions.recovered conventions.tokens conventions.urns
+    docker.context docker.daemon docker.errors docker.tunnel errors kafka.configs kafka.damaged_batches
+    kafka.groups kafka.model kafka.offset_order kafka.progress_note kafka.protocol kafka.raw kafka.versions
+    operations.groups operations.topics report.redact security.credentials security.oauth
+    security.oauth_logins security.tls stack.connection stack.platforms stack.project stack.pulumi_cli
+    stack.renaming stack.state_file streams.dead_letters texts.documents texts.spellings texts.text
+    texts.yaml_advice waiting workspace.backends workspace.stack_files
 """
 """Each costs every short command some milliseconds: import a further one where it is used."""
 
