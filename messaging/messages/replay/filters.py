@@ -27,8 +27,9 @@ class Filter:
     """Numbers, separated by commas."""
 
     def __post_init__(self) -> None:
-        if "" in self.exact_keys:
-            raise CommandError("--exact-key is empty: give a key, or leave the option out to select all keys")
+        texts = {"--exact-key": self.exact_keys, "--key": self.keys, "--where": self.errors}
+        if empty := [option for option, given in texts.items() if "" in given]:
+            raise CommandError(f"{' and '.join(empty)} is empty: give a text, or leave it out to select all")
         queues.refuse_backward(self.offset)
 
     @cached_property

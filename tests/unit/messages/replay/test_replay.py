@@ -93,9 +93,12 @@ def test_key_selects_by_a_part_and_exact_key_by_the_whole():
     assert [key for key in "abc" if Filter(keys=["a", "c", ""])({"key": key})] == ["a", "c"]
 
 
-def test_an_empty_exact_key_is_refused_instead_of_selecting_everything():
-    with pytest.raises(CommandError, match="--exact-key is empty"):
-        Filter(exact_keys=["s1", ""])
+@pytest.mark.parametrize(
+    ("option", "name"), [("exact-key", "exact_keys"), ("key", "keys"), ("where", "errors")]
+)
+def test_an_empty_text_is_refused_instead_of_selecting_everything(option, name):
+    with pytest.raises(CommandError, match=f"--{option} is empty"):
+        Filter(**{name: ["s1", ""]})
 
 
 def test_a_long_list_of_keys_begins_with_the_most_frequent_and_counts_the_rest():
