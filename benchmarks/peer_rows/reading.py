@@ -90,7 +90,7 @@ def _peers_settings(bench: Bench) -> dict[str, Any]:
     }
 
 
-def _deserializer(bench: Bench, sample: Sample) -> Callable[[Any, SerializationContext], Any]:
+def _deserializer(bench: Bench, sample: Sample) -> Any:
     registry = SchemaRegistryClient({"url": bench.registry})
     if sample.language == "Avro":
         return AvroDeserializer(registry, conf=_DESERIALIZING)
