@@ -35,7 +35,7 @@ class Filter:
     @cached_property
     def parts(self) -> set[str]:
         """The parts of a dead letter that it looks at."""
-        is_used = {"key": any(self.keys), "headers": any(self.errors)}
+        is_used = {"key": self.keys, "headers": self.errors}
         return {part for part, used in is_used.items() if used} | self._exact.parts
 
     @cached_property
@@ -48,7 +48,7 @@ class Filter:
             header for header in dead_letter.get("headers", ()) if header["name"] == "dlq.error.message"
         )
         return (
-            (not any(self.errors) or any(has_any(text_of(error, "value"), self.errors) for error in errors))
-            and (not any(self.keys) or has_any(text_of(dead_letter, "key"), self.keys))
+            (not self.errors or any(has_any(text_of(error, "value"), self.errors) for error in errors))
+            and (not self.keys or has_any(text_of(dead_letter, "key"), self.keys))
             and self._exact(dead_letter)
         )

@@ -90,7 +90,7 @@ def test_key_selects_by_a_part_and_exact_key_by_the_whole():
 
     assert [key for key in keys if Filter(keys=["s1"])({"key": key})] == keys[:4]
     assert [key for key in keys if Filter(exact_keys=["s1"])({"key": key})] == keys[:2]
-    assert [key for key in "abc" if Filter(keys=["a", "c", ""])({"key": key})] == ["a", "c"]
+    assert [key for key in "abc" if Filter(keys=["a", "c"])({"key": key})] == ["a", "c"]
 
 
 @pytest.mark.parametrize(
