@@ -116,8 +116,8 @@ def test_a_held_producer_writes_about_its_quota_and_goes_on_within_seconds(gatew
     with gateway.running({}, {}, rate=500, size=1000):
         gateway.wait_for_bytes(1_000_000)
         gateway.limit(HELD_RATE)
-        harness.wait_for(
-            lambda sizes=[0] * 10: sizes.append(gateway.stored_bytes()) or sizes[-1] == sizes[-10],
+        harness.wait_for(  # not a standstill: the connections of a paced producer trickle in turns
+            lambda sizes=[0] * 10: sizes.append(gateway.stored_bytes()) or sizes[-1] - sizes[-10] < 50_000,
             "the hold",
             pause=0.2,
         )
