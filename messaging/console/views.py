@@ -1,6 +1,5 @@
 """The pages by address. A view names the data that its page needs; `app` reads and renders it."""
 
-import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
@@ -10,12 +9,9 @@ from flask import abort, request
 
 from messaging.admin import backup_status, brokers, dead_letters, groups, messages, subjects, topics
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.messages import Query
-from messaging.admin.positions import PositionError, moment
 from messaging.admin.prometheus import Prometheus
-from messaging.admin.search import Texts
 from messaging.admin.timed_reads import Deadline, attempt, shared
-from messaging.console import boards
+from messaging.console import boards, parameters
 from messaging.registry.client import RegistryClient
 from messaging.security.service_login import ServiceLogin
 
@@ -72,7 +68,7 @@ def monitoring(cluster: ConsoleCluster) -> View:
     """Alerts and a dashboard."""
     dashboards = boards.load()
     name = request.args.get("board", "overview")
-    hours = _number("hours") or 1
+    hours = parameters.number("hours") or 1
     if cluster.prometheus is None:
         abort(
             404,
@@ -93,7 +89,12 @@ def topic_list(cluster: ConsoleCluster) -> View:
     internal = every or request.args.get("internal") == "1"
     queues = every or request.endpoint == "console.api_topics"
     read = partial(
-        topics.list_topics, cluster.kafka, search, _number("page") or 1, internal=internal, queues=queues
+        topics.list_topics,
+        cluster.kafka,
+        search,
+        parameters.number("page") or 1,
+        internal=internal,
+        queues=queues,
     )
     readers: Readers = {"topics": read, "sizes": partial(brokers.disk_sizes, cluster.kafka)}
     return "Topics", readers, {"q": search, "internal": internal, "all": every}
@@ -114,7 +115,7 @@ def topic(cluster: ConsoleCluster, name: str) -> View:
 
 def message_list(cluster: ConsoleCluster, name: str) -> View:
     """Messages of a topic: from its end, by offset, by time, by text, or by fields."""
-    query = _query()
+    query = parameters.query()
     readers: Readers = {
         "messages": partial(messages.read, cluster.kafka, cluster.registry, name, query),
         "topic": partial(topics.find, cluster.kafka, name),
@@ -132,7 +133,7 @@ def group_list(cluster: ConsoleCluster) -> View:
 
 def group(cluster: ConsoleCluster) -> View:
     """A consumer group's members, and its lag in each partition."""
-    name = _required("id")
+    name = parameters.required("id")
     return name, {"group": partial(groups.detail, cluster.kafka, name)}, {"id": name}
 
 
@@ -145,9 +146,9 @@ def subject_list(cluster: ConsoleCluster) -> View:
 
 def subject(cluster: ConsoleCluster) -> View:
     """A subject's schema, and its changes since another version."""
-    name = _required("name")
-    version = _number("version")
-    against = _number("against")
+    name = parameters.required("name")
+    version = parameters.number("version")
+    against = parameters.number("against")
     read = partial(subjects.detail, _registry(cluster), name, version, against)
     return name, {"subject": read}, {"name": name}
 
@@ -162,7 +163,7 @@ def dead_letter_queue(cluster: ConsoleCluster, stream: str, error_class: str) ->
     if error_class not in dead_letters.SUFFIXES:
         abort(404, f"there is no class {error_class!r}; the classes are {', '.join(dead_letters.SUFFIXES)}")
     queue = dead_letters.queue_names(stream)[error_class]
-    query = _query()
+    query = parameters.query()
     read = shared(partial(messages.read, cluster.kafka, cluster.registry, queue, query))
     readers: dict[str, Callable[[Deadline], Any]] = {
         "letters": lambda deadline: dead_letters.letters(read(deadline))
@@ -196,61 +197,6 @@ def _registry(cluster: ConsoleCluster) -> RegistryClient:
     if cluster.registry is None:
         abort(404, "there is no Schema Registry: set KAFKA_CLUSTERS_<n>_SCHEMAREGISTRY to its address")
     return cluster.registry
-
-
-def _required(name: str) -> str:
-    value = request.args.get(name)
-    if value is None:
-        abort(400, f"{name} is missing")
-    return value
-
-
-def _number(name: str, least: int = 1, most: int = 2**31 - 1) -> int | None:
-    """A numeric parameter; None if it is missing."""
-    text = request.args.get(name, "").strip()
-    is_number = text.isascii() and text.isdigit() and len(text) <= len(str(most))
-    if text and not (is_number and least <= int(text) <= most):
-        abort(400, f"{name} is {text[:40]!r}; allowed: {least} to {most}")
-    return int(text) if text else None
-
-
-def _query() -> Query:
-    """The query for messages, from the parameters."""
-    mode = request.args.get("mode", "").strip() or "newest"
-    if mode not in ("newest", "earliest", "offset", "time"):
-        abort(400, f"mode is {mode!r}; allowed: newest, earliest, offset, time")
-    if mode in ("offset", "time"):
-        _required(mode)
-    texts = {name: request.args.get(name, "").strip() for name in ("key", "value", "header")}
-    fields = tuple(filter(None, map(str.strip, request.args.getlist("field"))))
-    return Query(
-        mode=mode,
-        partition=_number("partition", 0),
-        offset=None if mode == "time" else _number("offset", 0, 2**63 - 1),
-        since=None if mode == "offset" else _moment("time"),
-        until=_moment("until"),
-        limit=_number("limit", most=messages.MAX_MESSAGES) or messages.DEFAULT_LIMIT,
-        texts=Texts(**texts, fields=fields) if fields or any(texts.values()) else None,
-        rest=_rest(),
-    )
-
-
-def _rest() -> dict[int, int] | None:
-    """Where a search or a page continues: offsets by partition, such as ``0:17,1:25``."""
-    text = request.args.get("rest", "").strip()
-    if text and not re.fullmatch(r"\d{1,9}:\d{1,18}(,\d{1,9}:\d{1,18})*", text, re.ASCII):
-        abort(400, f"rest is {text[:40]!r}; it has partitions and offsets, such as 0:17,1:25")
-    pairs = (pair.split(":") for pair in text.split(","))
-    return {int(partition): int(offset) for partition, offset in pairs} if text else None
-
-
-def _moment(name: str) -> int | None:
-    """A parameter with a time; None if it is missing."""
-    text = request.args.get(name, "").strip()
-    try:
-        return moment(text) if text else None
-    except PositionError as error:
-        abort(400, f"{name}: {error}")
 
 
 def overview(cluster: KafkaReader, deadline: Deadline) -> dict[str, Any]:
