@@ -23,6 +23,7 @@ from messaging.components.plan.platform import PlatformPlan
 from messaging.components.plan.service import ServicePlan
 from messaging.components.plan.services import PLANNERS
 from messaging.components.runtime import program_end
+from messaging.config.keys import CONSOLE
 from messaging.conventions import naming, service_table
 from messaging.streams.model import StreamEntry
 
@@ -131,7 +132,13 @@ def _mqtt(name: str, args: ServiceArgs, base: Foundation) -> OtherService:
 def _ui(_name: str, args: ServiceArgs, base: Foundation) -> None:
     # The UI starts after the brokers, which need the CPU while they start.
     args = replace(args, depends_on=[*base.hosts.ready, *base.logins, base.kafka_ready])
-    KafkaUI(f"{base.prefix}kafka-ui", args, base.hosts.options)
+    page = KafkaUI(f"{base.prefix}kafka-ui", args, base.hosts.options)
+    if args.settings.ui_product != CONSOLE:
+        return
+    if streams := base.final_streams:
+        program_end.at_end(lambda: page.declare_owners(streams()))
+    else:
+        page.declare_owners(base.streams)
 
 
 def _monitoring(name: str, args: ServiceArgs, base: Foundation) -> None:

@@ -29,6 +29,8 @@ from messaging.security.credentials import FOLDER, OWN_FILE, OWN_TRUST_FILE
 from messaging.streams import rights
 from messaging.streams.model import StreamEntry
 
+OWNERS_FILE = "/etc/stream-owners.json"
+"""The console reads the streams' owners and purposes here. It is written into the running container."""
 _HEALTH_PATH = "/actuator/health"
 _HEALTH_PORT = 6667
 """Has only Spring's own pages, on the container's loopback address."""
@@ -75,7 +77,8 @@ def service(
 def _page(cluster: Topology, settings: Settings) -> Blueprint:
     has_dashboards = settings.ui_product == CONSOLE and settings.monitoring is not None
     guards = pages.names(ports.UI, settings).variables() | service_logins.variables(settings)
-    own = guards if settings.ui_product == CONSOLE else _of_kafka_ui(settings)
+    of_console = guards | {"KAFKA_CLUSTERS_0_OWNERS": OWNERS_FILE}
+    own = of_console if settings.ui_product == CONSOLE else _of_kafka_ui(settings)
     return Blueprint(
         name=settings.owner.name(f"kafka-ui{settings.deployment.suffix}"),
         role=UI,

@@ -17,7 +17,7 @@ from messaging.config.hosts import Host
 from messaging.config.security import SWITCHED
 from messaging.config.settings import Settings
 from messaging.conventions import ports
-from messaging.conventions.naming import SCHEMA_REGISTRY, SCHEMAS_TOPIC, numbered
+from messaging.conventions.naming import REGISTRY_GROUP_PREFIXES, SCHEMA_REGISTRY, SCHEMAS_TOPIC, numbered
 from messaging.security import own_users
 from messaging.streams import rights
 from messaging.streams.model import StreamEntry
@@ -55,10 +55,9 @@ _RULES = (
         AclRule(own_users.REGISTRY, rights.TOPIC, SCHEMAS_TOPIC, operation, rights.PREFIXED)
         for operation in ("Read", "Write", "Create", "DescribeConfigs")
     ),
-    # The prefixes of Apicurio's random group names and of Confluent's group.
     *(
         AclRule(own_users.REGISTRY, rights.GROUP, name, "Read", rights.PREFIXED)
-        for name in ("apicurio-", "schema-registry")
+        for name in REGISTRY_GROUP_PREFIXES
     ),
 )
 

@@ -50,6 +50,7 @@ def declare(
                 hosts=hosts,
                 cluster=cluster,
                 kafka_ready=cluster.identity,
+                streams=catalogue.entries,
                 final_streams=scope.final_streams(catalogue),
             )
         )

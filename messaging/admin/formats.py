@@ -9,10 +9,12 @@ from datetime import datetime, timedelta
 from functools import lru_cache
 from typing import Any
 
-from messaging.texts.spellings import rounded_duration
+from messaging.texts.spellings import DURATION_MS, rounded_duration
 
 _KIBI = 1024
 _SIZES = ("KiB", "MiB", "GiB", "TiB")
+_TIME_UNITS = {"d": "day", "h": "hour", "m": "minute", "s": "second", "ms": "millisecond"}
+_NO_LIMIT = str(2**63 - 1)
 _EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - in UTC, which `iso` writes as Z
 _SECONDS = [f":{second:02}" for second in range(60)]
 _FRACTIONS = [f".{millisecond:03}Z" for millisecond in range(1000)]
@@ -35,6 +37,24 @@ def size(count: int | None) -> str:
         amount = amount / _KIBI
         unit = unit + 1
     return f"{amount:.1f} {_SIZES[unit]}"
+
+
+def duration(milliseconds: int) -> str:
+    """Return a duration in the largest unit that divides it, such as ``7 days`` or ``36 hours``."""
+    unit = next(unit for unit in _TIME_UNITS if milliseconds % DURATION_MS[unit] == 0)
+    count = milliseconds // DURATION_MS[unit]
+    return f"{number(count)} {_TIME_UNITS[unit]}{'' if count == 1 else 's'}"
+
+
+def setting(value: str | None, name: str) -> str:
+    """Return the value of a topic's setting as a duration or a size; empty if it is neither."""
+    if value is None or not name.endswith((".ms", ".bytes")):
+        return ""
+    if value == _NO_LIMIT or (value == "-1" and "retention." in name):
+        return "forever" if name.endswith("retention.ms") else "no limit"
+    if not value.isdecimal() or not int(value):
+        return ""
+    return duration(int(value)) if name.endswith(".ms") else size(int(value))
 
 
 def moment(milliseconds: int | None) -> str:

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
-from messaging.conventions.naming import RESTORED_GROUP
+from messaging.conventions.naming import REGISTRY_GROUP_PREFIXES, RESTORED_GROUP
 from messaging.kafka.model import CONSUMER, SHARE, Group, PartitionId
 
 MAX_GROUPS = 1_000
@@ -90,9 +90,13 @@ class GroupLag:
 
     @property
     def internal(self) -> bool:
-        """Whether it reads only internal topics, as the registry's group does, or only records a restore."""
-        reads_internal = bool(self.topics) and all(topic.startswith("_") for topic in self.topics)
-        return reads_internal or self.group.id == RESTORED_GROUP
+        """Whether it reads only internal topics, is the registry's, or only records a restore."""
+        if self.group.id == RESTORED_GROUP:
+            return True
+        if self.topics:
+            return all(topic.startswith("_") for topic in self.topics)
+        # Confluent's group only elects a leader. Apicurio leaves groups without offsets when it restarts.
+        return self.group.id.startswith(REGISTRY_GROUP_PREFIXES)
 
     @property
     def lag(self) -> int | None:

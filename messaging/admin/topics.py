@@ -1,10 +1,10 @@
 """Topics: the list with search and pages, and single topics in detail."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any
 
-from messaging.admin import dead_letters
+from messaging.admin import dead_letters, formats
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import ConfigEntry, Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, attempt
@@ -85,6 +85,39 @@ def detail(cluster: KafkaReader, name: str, deadline: Deadline) -> dict[str, Any
         {"partition": partition, "offsets": marks.get((name, partition.id))} for partition in topic.partitions
     ]
     return {"topic": topic, "partitions": rows, "messages": messages_in([topic], marks), "problem": problem}
+
+
+def related(cluster: KafkaReader, name: str, deadline: Deadline) -> dict[str, Any]:
+    """Return a topic's dead letter queues by class of error, and a queue's stream, as far as they exist."""
+    existing = cluster.metadata(deadline).topics
+    queues = dead_letters.queue_names(name)
+    queue_of = dead_letters.stream_of(name)
+    return {
+        "queues": {error_class: queue for error_class, queue in queues.items() if queue in existing},
+        "stream": queue_of[0] if queue_of and queue_of[0] in existing else None,
+    }
+
+
+def subjects_of(name: str, subjects: Collection[str]) -> list[str]:
+    """Return the subjects of a topic's values and keys. A dead letter queue has those of its stream, too."""
+    queue_of = dead_letters.stream_of(name)
+    topics = (name, queue_of[0]) if queue_of else (name,)
+    names = (f"{topic}-{part}" for topic in topics for part in ("value", "key"))
+    return [subject for subject in names if subject in subjects]
+
+
+def retention(entries: Iterable[ConfigEntry]) -> str:
+    """Say how long a topic with this configuration keeps messages; empty if the configuration does not."""
+    values = {entry.name: entry.value for entry in entries}
+    policy = values.get("cleanup.policy") or ""
+    limits = [
+        (formats.setting(values[name], name) or "0") + scope
+        for name, scope in (("retention.ms", ""), ("retention.bytes", " per partition"))
+        if "delete" in policy and values.get(name) not in (None, "-1")
+    ]
+    if "compact" in policy:
+        return ", ".join(filter(None, ("compacted", " or ".join(limits))))
+    return " or ".join(limits) or ("forever" if "retention.ms" in values else "")
 
 
 def configuration(cluster: KafkaReader, name: str, deadline: Deadline) -> tuple[ConfigEntry, ...]:

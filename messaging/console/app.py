@@ -49,6 +49,7 @@ def create_app(
     app.jinja_env.filters |= {
         "number": formats.number,
         "size": formats.size,
+        "setting": formats.setting,
         "moment": formats.moment,
         "ago": lambda milliseconds: formats.ago(milliseconds, time.time()),
     }

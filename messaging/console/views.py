@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 from flask import abort, request
@@ -14,6 +15,7 @@ from messaging.admin.timed_reads import Deadline, attempt, shared
 from messaging.console import boards, parameters
 from messaging.registry.client import RegistryClient
 from messaging.security.service_login import ServiceLogin
+from messaging.streams import owners
 
 BY_PROMETHEUS = "prometheus"
 
@@ -32,6 +34,8 @@ class ConsoleCluster:
     """The address of its backup service, or ``prometheus`` to read the service's metrics there."""
     login: ServiceLogin | None = None
     """What the backup service asks for."""
+    owners: Path | None = None
+    """The file with the streams' owners and purposes."""
 
 
 View = tuple[str, Readers, dict[str, Any]]
@@ -101,15 +105,24 @@ def topic_list(cluster: ConsoleCluster) -> View:
 
 
 def topic(cluster: ConsoleCluster, name: str) -> View:
-    """A topic's partitions, configuration and consumer groups."""
-    readers: Readers = {
+    """A topic's owner, schemas, queues, partitions, configuration and consumer groups."""
+    found = partial(topics.find, cluster.kafka, name)
+    configuration = shared(partial(topics.configuration, cluster.kafka, name))
+    readers: dict[str, Callable[[Deadline], Any]] = {
         "topic": partial(topics.detail, cluster.kafka, name),
-        "configuration": partial(topics.configuration, cluster.kafka, name),
+        "related": partial(topics.related, cluster.kafka, name),
+        "configuration": configuration,
+        "retention": lambda deadline: topics.retention(configuration(deadline)),
         "size": lambda deadline: brokers.disk_sizes(cluster.kafka, deadline).topics.get(name),
         "consumers": lambda deadline: [
             row for row in groups.list_groups(cluster.kafka, deadline).rows if name in row.topics
         ],
     }
+    # These ask Kafka first, so that the page has status 503 while Kafka is down.
+    if file := cluster.owners:
+        readers["owner"] = lambda deadline: owners.of_topic(file, found(deadline).name)
+    if registry := cluster.registry:
+        readers["subjects"] = lambda deadline: topics.subjects_of(found(deadline).name, registry.subjects())
     return name, readers, {"name": name, "queue_of": dead_letters.stream_of(name)}
 
 

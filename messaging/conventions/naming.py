@@ -60,6 +60,8 @@ SCHEMAS_TOPIC = "_schemas"
 """The topic in which the platform's own Schema Registry stores its data."""
 REGISTRY_TOPICS = (SCHEMAS_TOPIC, f"{SCHEMAS_TOPIC}-snapshots", f"{SCHEMAS_TOPIC}-events")
 """All topics of Apicurio's registry. Confluent's has only the first."""
+REGISTRY_GROUP_PREFIXES = ("apicurio-", "schema-registry")
+"""How the random group names of Apicurio's registry begin, and the group of Confluent's."""
 REPLAYS_TOPIC = "_messaging-replays"
 """Records which dead letters were replayed."""
 DEVICES_TOPIC = "_messaging-devices"

@@ -26,5 +26,7 @@ def test_preview_of_a_stack_of_an_earlier_release_replaces_only_containers(tmp_p
     assert {name for operation, name in steps if operation == "replace"} == containers
     settings = {name for operation, name in steps if operation == "update" and name.endswith("-topic")}
     others = {step for step in steps if step[0] not in {"update", "replace"}}
-    assert others == {("create", "docker-guard"), ("create", "schema-registry-1-healthy")}
+    assert others == {
+        ("create", name) for name in ("docker-guard", "schema-registry-1-healthy", "kafka-ui-owners")
+    }
     assert "sensor-data-topic" in settings, "streams get their age limit"

@@ -597,8 +597,9 @@ kafka-dev:
 kafka-ui-dev:
   KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: kafka-dev:9092
   KAFKA_CLUSTERS_0_NAME: iot-platform-dev
+  KAFKA_CLUSTERS_0_OWNERS: /etc/stream-owners.json
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://schema-registry-dev:8081
-  built-from: 87ad5b29ac8dfdf0
+  built-from: f2e8b4f5f026e7af
   command: ''
   image: i/ui:1
   ports: 8080:8080

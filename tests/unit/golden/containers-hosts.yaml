@@ -1920,6 +1920,7 @@ kafka-ui:
   CONSOLE_DIRECT_PORT: '8080'
   KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: 10.0.0.1:9392,10.0.0.2:9393,10.0.0.3:9394
   KAFKA_CLUSTERS_0_NAME: iot-platform-prod
+  KAFKA_CLUSTERS_0_OWNERS: /etc/stream-owners.json
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus:9090
   KAFKA_CLUSTERS_0_PROPERTIES_SECURITY_PROTOCOL: SSL
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/own.pem
@@ -1928,7 +1929,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_TYPE: PEM
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
   MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
-  built-from: d9e7432abfd7b885
+  built-from: 691973630d5ecf5a
   command: ''
   image: i/ui:1
   ports: ''

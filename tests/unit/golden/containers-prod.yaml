@@ -1841,9 +1841,10 @@ kafka-lb:
 kafka-ui:
   KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: kafka-1:9092,kafka-2:9092,kafka-3:9092
   KAFKA_CLUSTERS_0_NAME: iot-platform-prod
+  KAFKA_CLUSTERS_0_OWNERS: /etc/stream-owners.json
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus-proxy:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 858476f113dad832
+  built-from: a52b7019fa941653
   command: ''
   image: i/ui:1
   ports: 8080:8080
