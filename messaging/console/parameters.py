@@ -11,6 +11,7 @@ from messaging.admin.search import Texts
 
 
 def required(name: str) -> str:
+    """A parameter that the page needs."""
     value = request.args.get(name)
     if value is None:
         abort(400, f"{name} is missing")

@@ -8,7 +8,7 @@ from messaging.admin import messages
 from messaging.admin.messages import MAX_HEADERS, MAX_MESSAGES, Query
 from messaging.admin.search import Texts
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
-from messaging.console import views
+from messaging.console import parameters as console_parameters
 
 
 def offsets(kafka, wanted, topic="t"):
@@ -28,7 +28,7 @@ def query():
 
     def read(**parameters):
         with Flask("test").test_request_context(query_string=parameters):
-            return views._query()
+            return console_parameters.query()
 
     return read
 
