@@ -160,7 +160,7 @@ tests:
     input_series:
       - {series: 'limit:lag_seconds', values: "300x200"}
       - {series: 'kafka_controller_kafkacontroller_value{name="ActiveControllerCount", instance="kafka-1"}', values: "1x200"}
-      - {series: 'kafka_topic_partition_current_offset{topic="busy", partition="0"}', values: "0+150x200"}
+      - {series: 'kafka_topic_partition_current_offset{topic="busy", partition="0"}', values: "6000+150x200"}
       - {series: 'kafka_topic_partition_current_offset{topic="idle", partition="0"}', values: "5x200"}
       - {series: 'kafka_topic_partition_current_offset{topic="busy.dlq.poison", partition="0"}', values: "0x100 1x100"}
       - {series: 'kafka_topic_partition_current_offset{topic="dlq.workers", partition="0"}', values: "0x100 1x100"}
@@ -179,6 +179,7 @@ tests:
         eval_time: 27m
         exp_samples:
           - {labels: '{alertname="ConsumerBehind", consumergroup="slow", topic="busy"}', value: 1}
+          - {labels: '{alertname="ConsumerBehind", consumergroup="gone", topic="idle"}', value: 1}
           - {labels: '{alertname="ConsumerStalled", consumergroup="gone", topic="idle"}', value: 1}
           - {labels: '{alertname="LagUnknown", consumergroup="lost"}', value: 1}
           - {labels: '{alertname="DeadLetters", topic="busy.dlq.poison"}', value: 1}
@@ -216,17 +217,88 @@ tests:
         eval_time: 35m
         exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}, {labels: '{consumergroup="catches-up"}', value: 1}, {labels: '{consumergroup="stops"}', value: 1}]
       - expr: count by (consumergroup) (ALERTS{alertname=~"ConsumerBehind", alertstate="firing"})
-        eval_time: 48m
+        eval_time: 52m
         exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}, {labels: '{consumergroup="stops"}', value: 1}]
       - expr: count by (consumergroup) (ALERTS{alertname=~"ConsumerBehind", alertstate="firing"})
         eval_time: 70m
-        exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}]
+        exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}, {labels: '{consumergroup="stops"}', value: 1}]
       - expr: count by (consumergroup) (count_over_time(ALERTS{alertname=~"ConsumerBehind", alertstate="firing"}[70m]))
         eval_time: 70m
         exp_samples: [{labels: '{consumergroup="crawls"}', value: 1}, {labels: '{consumergroup="catches-up"}', value: 1}, {labels: '{consumergroup="stops"}', value: 1}]
       - expr: count by (alertname, consumergroup) (ALERTS{alertname=~"ConsumerBehind|ConsumerStalled", alertstate="firing"})
         eval_time: 56m
         exp_samples: [{labels: '{alertname="ConsumerBehind", consumergroup="crawls"}', value: 1}, {labels: '{alertname="ConsumerBehind", consumergroup="stops"}', value: 1}, {labels: '{alertname="ConsumerStalled", consumergroup="stops"}', value: 1}]
+  - name: a group stalls behind a burst at minute 3, and a few messages follow at minute 14
+    interval: 1m
+    input_series:
+      - {series: 'limit:lag_seconds', values: "60x20"}
+      - {series: 'kafka_topic_partition_current_offset{topic="t", partition="0"}', values: "0x2 5000x10 5010x6"}
+      - {series: 'kafka_topic_partition_current_offset{topic="t", partition="1"}', values: "0x13 10x6"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="stalled", topic="t", partition="0"}', values: "0x20"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="stalled", topic="t", partition="0"}', values: "0x2 5000x10 5010x6"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="stalled", topic="t", partition="1"}', values: "0x20"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="stalled", topic="t", partition="1"}', values: "0x13 10x6"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="after-burst", topic="t", partition="0"}', values: "0x2 5000x17"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="after-burst", topic="t", partition="0"}', values: "0x13 10x6"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="at-transaction-end", topic="t", partition="0"}', values: "0x2 4999x17"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="at-transaction-end", topic="t", partition="0"}', values: "0x2 1x10 11x6"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="well", topic="t", partition="0"}', values: "0x2 5000x10 5010x6"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="well", topic="t", partition="0"}', values: "0x20"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="no-offset", topic="t", partition="0"}', values: "-1x20"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="no-offset", topic="t", partition="0"}', values: "-1x20"}
+    promql_expr_test:
+      - expr: group:lag:seconds
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'group:lag:seconds{consumergroup="stalled", topic="t"}', value: 720}
+          - {labels: 'group:lag:seconds{consumergroup="after-burst", topic="t"}', value: 60}
+          - {labels: 'group:lag:seconds{consumergroup="at-transaction-end", topic="t"}', value: 60}
+          - {labels: 'group:lag:seconds{consumergroup="well", topic="t"}', value: 0}
+          - {labels: 'group:lag:seconds{consumergroup="no-offset", topic="t"}', value: 0}
+    alert_rule_test:
+      - alertname: ConsumerBehind
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, topic: t, consumergroup: stalled}
+            exp_annotations:
+              summary: Consumer group stalled has a lag of 13m 0s in t
+              action: "`messaging group describe stalled` shows its members. If they run, start more, at most one per partition"
+              runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+  - name: the lag of a group that reads is the age of its next message, also after retention or a new topic of the same name
+    interval: 1m
+    input_series:
+      - {series: 'kafka_topic_partition_current_offset{topic="t", partition="0"}', values: "0+100x60"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="half-speed", topic="t", partition="0"}', values: "0+50x60"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="half-speed", topic="t", partition="0"}', values: "0+50x60"}
+      - {series: 'kafka_topic_partition_current_offset{topic="short", partition="0"}', values: "0+100x60"}
+      - {series: 'kafka_topic_partition_oldest_offset{topic="short", partition="0"}', values: "0x10 100+100x49"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="expired", topic="short", partition="0"}', values: "0x60"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="expired", topic="short", partition="0"}', values: "0+100x60"}
+      - {series: 'kafka_topic_partition_current_offset{topic="again", partition="0"}', values: "9000x49 0 50x9"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="new", topic="again", partition="0"}', values: "_x50 0x10"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="new", topic="again", partition="0"}', values: "_x50 0 50x9"}
+    promql_expr_test:
+      - expr: group:lag:seconds
+        eval_time: 60m
+        exp_samples:
+          - {labels: 'group:lag:seconds{consumergroup="half-speed", topic="t"}', value: 1740}
+          - {labels: 'group:lag:seconds{consumergroup="expired", topic="short"}', value: 540}
+          - {labels: 'group:lag:seconds{consumergroup="new", topic="again"}', value: 540}
+  - name: a group stands still for hours
+    interval: 4m
+    input_series:
+      - {series: 'kafka_topic_partition_current_offset{topic="t", partition="0"}', values: "0x14 70x110"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="g", topic="t", partition="0"}', values: "0x125"}
+      - {series: 'kafka_consumergroup_lag{consumergroup="g", topic="t", partition="0"}', values: "0x14 70x110"}
+    promql_expr_test:
+      - expr: group:lag:seconds
+        eval_time: 3h
+        exp_samples:
+          - {labels: 'group:lag:seconds{consumergroup="g", topic="t"}', value: 7200}
+      - expr: group:lag:seconds
+        eval_time: 8h
+        exp_samples:
+          - {labels: 'group:lag:seconds{consumergroup="g", topic="t"}', value: 25200}
   - name: a group's name has shell code and control characters
     interval: 1m
     input_series:

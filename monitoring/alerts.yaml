@@ -171,6 +171,43 @@ groups:
           action: "`messaging health` says how to give it a spare replica"
           runbook: docs/runbooks.md#a-topic-cannot-lose-a-broker
 
+  # Consumer lag as a time: the age of a group's oldest unread message. It needs only offsets, which every exporter has.
+  - name: lag
+    interval: 30s
+    rules:
+      - record: group:committed_offset:lagging
+        # The groups and partitions that count, as in ConsumerStalled. The usual exporter has -1 for no offset.
+        expr: >-
+          max by (consumergroup, topic, partition) (
+            kafka_consumergroup_current_offset{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"} >= 0
+            and kafka_consumergroup_lag > 1
+          )
+      - record: group:unread_offset:second
+        # The first one may be the end of an old transaction. What retention has deleted does not count.
+        expr: >-
+          1 + (max by (topic, partition) (kafka_topic_partition_oldest_offset)
+          > on (topic, partition) group_right () group:committed_offset:lagging
+          or group:committed_offset:lagging)
+      - record: group:lag:seconds
+        # Counts the past moments at which the partition already had that offset, in longer steps the further it looks
+        # back, so it rounds down. Offsets beyond today's end are those of a deleted topic of the same name.
+        expr: >-
+          max by (consumergroup, topic) (
+            3600 * (count_over_time((
+              max by (topic, partition) (kafka_topic_partition_current_offset <= kafka_topic_partition_current_offset @ end())
+              > on (topic, partition) group_right () group:unread_offset:second @ end()
+            )[7d:1h]) - 1) > 6 * 3600
+            or 300 * (count_over_time((
+              max by (topic, partition) (kafka_topic_partition_current_offset <= kafka_topic_partition_current_offset @ end())
+              > on (topic, partition) group_right () group:unread_offset:second @ end()
+            )[6h:5m]) - 1) > 30 * 60
+            or 30 * (count_over_time((
+              max by (topic, partition) (kafka_topic_partition_current_offset <= kafka_topic_partition_current_offset @ end())
+              > on (topic, partition) group_right () group:unread_offset:second @ end()
+            )[30m:30s]) - 1)
+          )
+          or 0 * count by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"})
+
   - name: streams
     rules:
       - alert: TopicMissing
@@ -201,16 +238,7 @@ groups:
           action: '`messaging group describe {{ reReplaceAll "(?s)^-.*|.*[^[:word:].:@/-].*" "GROUP" $labels.consumergroup }}` shows whether its members run, and at which offset they stop'
           runbook: docs/runbooks.md#a-consumer-does-not-keep-up
       - alert: ConsumerBehind
-        # How long writers took for what is still to be read: a limit that fits busy and quiet streams.
-        # Without writers, how long the group will take for it. If the group stops too, its 20 minutes last
-        # until ConsumerStalled fires.
-        expr: >-
-          (sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"})
-          / on (topic) group_left ()
-          (sum by (topic) (rate(kafka_topic_partition_current_offset[10m])) > 0)
-          or sum by (consumergroup, topic) (kafka_consumergroup_lag{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended)"} > 1)
-          / (sum by (consumergroup, topic) (rate(kafka_consumergroup_current_offset[20m])) > 0))
-          > scalar(limit:lag_seconds)
+        expr: group:lag:seconds > scalar(limit:lag_seconds)
         for: 10m
         labels: *of-group
         annotations:

@@ -58,6 +58,7 @@ _OF_OWN_BROKERS = re.compile(
 )
 """Matches metrics that exist only if the stack runs its own brokers."""
 _OF_OWN_MQTT_BROKER = re.compile("rabbitmq_")
+_OF_LOAD_BALANCER = re.compile("haproxy_")
 _FOR_SLACK = 'reReplaceAll "&" "&amp;" | reReplaceAll "<" "&lt;" | reReplaceAll ">" "&gt;"'
 """Slack takes text in angle brackets for a link or a mention."""
 _SLACK_TEXT = (
@@ -83,6 +84,8 @@ def dashboards(settings: Settings) -> dict[str, str]:
     absent = [_OF_OWN_BROKERS] if settings.existing else []
     if settings.mqtt and settings.mqtt.url:
         absent.append(_OF_OWN_MQTT_BROKER)
+    if settings.load_balancer is None:
+        absent.append(_OF_LOAD_BALANCER)
     if not absent:
         return texts
     boards = {path: json.loads(text) for path, text in texts.items()}

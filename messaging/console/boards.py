@@ -1,7 +1,8 @@
 """Renders Grafana's dashboards without Grafana: coloured numbers, and lines over time.
 
-It supports the panels ``stat`` and ``timeseries`` with queries, legends, units and thresholds, but no
-variables.
+It supports the panels ``stat`` and ``timeseries`` with queries, legends, units and thresholds, and of
+the variables only ``$__interval`` and ``$__rate_interval``. With them, a query covers the whole time between
+two points, so that no event is missed in a long range.
 """
 
 import json
@@ -27,6 +28,7 @@ _KINDS = {"green": "ok", "orange": "warn", "yellow": "warn", "red": "bad"}
 _UNIT_SUFFIXES = {"cps": "/s", "reqps": "/s", "ms": " ms"}
 _MINUTE = 60
 _HOUR = 3600
+_SCRAPE_SECONDS = 15
 
 
 def load() -> dict[str, Any]:
@@ -63,16 +65,16 @@ def _number(panel: Mapping[str, Any], prometheus: Prometheus, deadline: Deadline
 
 
 def _lines(panel: Mapping[str, Any], source: Prometheus, deadline: Deadline, *, hours: int) -> dict[str, Any]:
-    end = time.time()
+    end = int(time.time())  # whole seconds, so that rounding does not drop the last point
     start = end - hours * _HOUR
-    step = hours * _HOUR / _POINTS
+    step = hours * _HOUR // _POINTS
     series = [
         (
             _legend(target.get("legendFormat", ""), series["metric"]),
             [(float(at), value) for at, text in series["values"] if math.isfinite(value := float(text))],
         )
         for target in panel["targets"]
-        for series in source.since(target["expr"], start, end, step, deadline)
+        for series in source.since(with_step(target["expr"], step), start, end, step, deadline)
     ]
     # if there are too many lines, the largest are shown
     series = sorted(series, key=lambda line: -max((value for _, value in line[1]), default=0))
@@ -83,7 +85,7 @@ def _lines(panel: Mapping[str, Any], source: Prometheus, deadline: Deadline, *, 
             {
                 "name": name,
                 "last": format_value(points[-1][1], unit) if points else "",
-                "path": _path(points, start, end, step, top),
+                **_paths(points, start, end, step, top),
             }
             for name, points in series[:_MOST_LINES]
         ],
@@ -93,16 +95,29 @@ def _lines(panel: Mapping[str, Any], source: Prometheus, deadline: Deadline, *, 
     }
 
 
-def _path(points: Sequence[tuple[float, float]], start: float, end: float, step: float, top: float) -> str:
-    """The line as an SVG path, with gaps for missing values."""
-    path = ""
+def with_step(query: str, step: int) -> str:
+    """The query for points that are `step` seconds apart, with Grafana's values for its variables."""
+    window = max(step + _SCRAPE_SECONDS, 4 * _SCRAPE_SECONDS)
+    return query.replace("$__rate_interval", f"{window}s").replace("$__interval", f"{step}s")
+
+
+def _paths(
+    points: Sequence[tuple[float, float]], start: float, end: float, step: float, top: float
+) -> dict[str, str]:
+    """SVG paths: the line, with gaps for missing values, and dots for the points without a neighbour."""
+    runs: list[list[str]] = []
     before = -math.inf
     for at, value in points:
+        if at - before >= 1.5 * step:
+            runs.append([])
         x = WIDTH * (at - start) / (end - start)
         y = HEIGHT * (1 - max(value, 0) / top)
-        path += f"{'L' if at - before < 1.5 * step else 'M'}{x:.1f} {y:.1f}"
+        runs[-1].append(f"{x:.1f} {y:.1f}")
         before = at
-    return path
+    return {
+        "path": "".join(f"M{'L'.join(run)}" for run in runs),
+        "dots": "".join(f"M{run[0]}h0" for run in runs if len(run) == 1),
+    }
 
 
 def _legend(form: str, labels: Mapping[str, str]) -> str:

@@ -4,11 +4,12 @@ import json
 
 import requests
 
+from messaging.console.boards import with_step
 from tests.support import harness
 
 FOLDER = harness.ROOT / "monitoring" / "dashboards"
 NOTHING_YET = {
-    "Dead letters in 10 minutes",
+    "New dead letters",
     "Consumer lag by group, as time",
     "Bytes in by client",
     "Throttle time by client",
@@ -20,7 +21,7 @@ def wait_for_data(prometheus, names):
     """Waits until each panel of these dashboards has data."""
     boards = [json.loads((FOLDER / f"{name}.json").read_text()) for name in names]
     panels = [panel for board in boards for panel in board["panels"] if panel["title"] not in NOTHING_YET]
-    queries = [target["expr"] for panel in panels for target in panel["targets"]]
+    queries = [with_step(target["expr"], 120) for panel in panels for target in panel["targets"]]
     assert queries
 
     def have_data():

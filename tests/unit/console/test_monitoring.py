@@ -107,9 +107,29 @@ def test_numbers_are_written_in_their_unit(value, unit, text):
     assert boards.format_value(value, unit) == text
 
 
-def test_a_line_has_a_gap_where_there_was_no_value():
-    path = boards._path([(0, 1), (30, 2), (120, 2)], 0, 120, 30, 2)
-    assert path == "M0.0 90.0L150.0 0.0M600.0 0.0"
+def test_a_line_has_a_gap_where_there_was_no_value_and_a_dot_for_a_single_point():
+    paths = boards._paths([(0, 1), (30, 2), (120, 2)], 0, 120, 30, 2)
+    assert paths == {"path": "M0.0 90.0L150.0 0.0M600.0 0.0", "dots": "M600.0 0.0h0"}
+
+
+@pytest.mark.parametrize("hours", [1, 24, 168])
+def test_each_window_of_a_graph_reaches_back_to_the_point_before(client, prometheus, monkeypatch, hours):
+    asked = []
+
+    def since(_, query, start, end, step, deadline):
+        asked.append((query, (end - start) % step, step))
+        return [series("6")]
+
+    monkeypatch.setattr(Prometheus, "since", since)
+
+    for name in boards.load():
+        assert '<path class="dots l0"' in client.get(f"{PAGE}?board={name}&hours={hours}").text
+
+    assert any("dlq" in query and "s]" in query for query, _, _ in asked)
+    for query, after_last_point, step in asked:
+        assert ("$" in query, after_last_point) == (False, 0)
+        for count, unit in re.findall(r"\[(\d+)([smh])", query):
+            assert int(count) * {"s": 1, "m": 60, "h": 3600}[unit] > step, query
 
 
 @pytest.mark.parametrize(("url", "is_linked"), [("https://example.org/a#b", True), ("javascript:a", False)])

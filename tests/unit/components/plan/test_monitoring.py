@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from messaging.components.plan import platform
+from messaging.components.plan import monitoring_files, platform
 from messaging.components.plan.blueprint import arguments
 from messaging.config.monitoring_settings import Receiver
 from messaging.streams.model import Catalogue
@@ -127,3 +127,10 @@ def test_every_alert_has_a_summary_an_action_and_an_existing_runbook():
         assert place in anchors, rule["alert"]
         assert rule["annotations"].keys() == {"summary", "action", "runbook"}
         assert rule["labels"]["severity"] in {"critical", "warning", "none"}
+
+
+def test_the_load_balancers_dashboard_is_offered_only_with_a_load_balancer(prod):
+    board = f"{monitoring_files.DASHBOARDS}/services.json"
+
+    assert board in monitoring_files.dashboards(prod)
+    assert board not in monitoring_files.dashboards(replace(prod, load_balancer=None))
