@@ -1,11 +1,13 @@
 """Asks the platform's Prometheus for firing alerts and for the results of queries."""
 
+import json
 from collections.abc import Mapping
 from operator import itemgetter
 from typing import Any
 
 import requests
 
+from messaging.admin.dead_letters import stream_of
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.security.credentials import Login
 from messaging.security.http import session
@@ -23,7 +25,7 @@ class Prometheus:
         self._session = session(login)
         self._session.auth = user
 
-    def alerts(self, deadline: Deadline) -> list[dict[str, str]]:
+    def alerts(self, deadline: Deadline) -> list[dict[str, Any]]:
         """Return firing alerts with their summary and what to do, the most severe first."""
         firing = [
             alert for alert in self._get("alerts", {}, deadline)["alerts"] if alert["state"] == "firing"
@@ -38,6 +40,7 @@ class Prometheus:
                 "severity": alert["labels"].get("severity", ""),
                 "since": alert["activeAt"][:19].replace("T", " "),
                 **{name: alert["annotations"].get(name, "") for name in _ANNOTATIONS},
+                **_subjects(alert["labels"]),
             }
             for alert in firing
             if alert["labels"]["alertname"] != _WATCHDOG
@@ -67,3 +70,16 @@ class Prometheus:
         if content.get("status") != "success":
             raise ReadError(f"Prometheus refuses: {content.get('error', answer.status_code)}")
         return content["data"]
+
+
+def _subjects(labels: Mapping[str, str]) -> dict[str, Any]:
+    """Return the group, the topic and the dead letter queue that an alert is about; None for each other."""
+    try:
+        # The rules escape a group's name as Go does, which is JSON's way except for rare control characters.
+        group = json.loads(f'"{labels.get("consumergroup", "")}"')
+    except ValueError:
+        group = None
+    topic = labels.get("topic")
+    owner = stream_of(topic) if topic else None
+    queue = {"stream": owner[0], "error_class": owner[1]} if owner else None
+    return {"group": group or None, "topic": topic, "queue": queue}

@@ -60,14 +60,20 @@ class ReadResult:
 _readers = ThreadPoolExecutor(WORKERS, thread_name_prefix="read")
 
 
-def gather(readers: Mapping[str, Callable[[Deadline], Any]]) -> dict[str, ReadResult]:
+def gather(readers: Mapping[str, Callable[[Deadline], Any] | ReadResult]) -> dict[str, ReadResult]:
     """Runs all `readers` in parallel. One that is late or fails gets a ReadResult with an error.
 
-    A reader must not call this itself: that could block the last thread.
+    A result that is already there stays as it is. A reader must not call this itself: that could block the
+    last thread.
     """
     deadline = Deadline()
-    futures = {name: _readers.submit(reader, deadline) for name, reader in readers.items()}
-    return {name: _part(name, future, deadline) for name, future in futures.items()}
+    futures = {
+        name: _readers.submit(reader, deadline) for name, reader in readers.items() if callable(reader)
+    }
+    return {
+        name: _part(name, futures[name], deadline) if callable(reader) else reader
+        for name, reader in readers.items()
+    }
 
 
 def shared[T](reader: Callable[[Deadline], T]) -> Callable[[Deadline], T]:

@@ -11,8 +11,9 @@ from flask import abort, request
 from messaging.admin import backup_status, brokers, dead_letters, groups, messages, subjects, topics
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.prometheus import Prometheus
-from messaging.admin.timed_reads import Deadline, attempt, shared
+from messaging.admin.timed_reads import Deadline, ReadResult, attempt, gather, shared
 from messaging.console import boards, parameters
+from messaging.console.verdict import judge
 from messaging.registry.client import RegistryClient
 from messaging.security.service_login import ServiceLogin
 from messaging.streams import owners
@@ -38,25 +39,34 @@ class ConsoleCluster:
     """The file with the streams' owners and purposes."""
 
 
-View = tuple[str, Readers, dict[str, Any]]
-"""A page: its title, the readers of its parts, and values from the request."""
+View = tuple[str, Readers | Mapping[str, ReadResult], dict[str, Any]]
+"""A page: its title, the readers of its parts or their results, and values from the request."""
 
 
 def home(clusters: Mapping[str, ConsoleCluster]) -> View:
-    """All clusters with their most important numbers."""
-    return "Clusters", {name: partial(overview, watched.kafka) for name, watched in clusters.items()}, {}
+    """All clusters with their verdicts and most important numbers."""
+    checks = {name: _checks(watched) for name, watched in clusters.items()}
+    parts = gather({f"{part} of {name}": read for name in checks for part, read in checks[name].items()})
+    verdicts = {name: judge({part: parts[f"{part} of {name}"] for part in checks[name]}) for name in checks}
+    return "Clusters", {name: parts[f"summary of {name}"] for name in checks}, {"verdicts": verdicts}
 
 
 def cluster(cluster: ConsoleCluster) -> View:
-    """Brokers, and totals of the cluster."""
-    readers: dict[str, Callable[[Deadline], Any]] = {
-        "summary": partial(overview, cluster.kafka),
+    """The verdict, brokers, and totals of the cluster."""
+    details: Readers = {
         "groups": partial(groups.list_groups, cluster.kafka),
         "dead_letters": partial(dead_letters.summarize, cluster.kafka),
         "sizes": partial(brokers.disk_sizes, cluster.kafka),
         "versions": partial(brokers.versions, cluster.kafka),
         "active_controller": partial(brokers.active_controller, cluster.kafka),
     }
+    parts = gather({**_checks(cluster), **details})
+    return "Overview", parts, {"verdict": judge(parts)}
+
+
+def _checks(cluster: ConsoleCluster) -> Readers:
+    """The readers that every verdict needs: of Kafka, and of each service that the cluster has."""
+    readers: dict[str, Callable[[Deadline], Any]] = {"summary": partial(overview, cluster.kafka)}
     if registry := cluster.registry:
         readers["subjects"] = lambda _: sorted(registry.subjects())
     if cluster.prometheus:
@@ -65,7 +75,7 @@ def cluster(cluster: ConsoleCluster) -> View:
         readers["backup"] = partial(backup_status.from_prometheus, cluster.prometheus)
     elif cluster.backup:
         readers["backup"] = partial(backup_status.from_service, cluster.backup, user=cluster.login)
-    return "Overview", readers, {}
+    return readers
 
 
 def monitoring(cluster: ConsoleCluster) -> View:
