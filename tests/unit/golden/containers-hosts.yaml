@@ -1929,7 +1929,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_TYPE: PEM
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
   MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
-  built-from: 691973630d5ecf5a
+  built-from: b88f0215a9797251
   command: ''
   image: i/ui:1
   ports: ''
@@ -1949,7 +1949,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: b16e2c0e07f46ae3
+  built-from: e829c7e3b9bb35f2
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual --web.listen-address=:9090 --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''

@@ -1844,7 +1844,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_OWNERS: /etc/stream-owners.json
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus-proxy:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: a52b7019fa941653
+  built-from: 97881ca80c1b9f82
   command: ''
   image: i/ui:1
   ports: 8080:8080
@@ -1854,7 +1854,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 86e471aa53c51bf3
+  built-from: e433d172018b567b
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual --web.listen-address=:6666
   image: i/monitoring:1
   ports: ''
