@@ -90,6 +90,18 @@ def wait_for(production, *names, minutes, held_back=False):
         raise AssertionError(f"{missing} did not come; there were {known(production)}") from None
 
 
+def wait_for_pages(production, *texts):
+    """Waits until the console's first page and its overview both have these texts."""
+
+    def have_them():
+        for path in ("/", f"/clusters/{production.name('iot-platform-prod')}"):
+            page = requests.get(f"http://localhost:{production.port(8080)}{path}", timeout=30).text
+            assert [text for text in texts if text not in page] == [], path
+        return True
+
+    harness.wait_for(have_them, "the console's verdict", 90, pause=2)
+
+
 @pytest.fixture
 def consumers(production):
     """A stalled consumer group, a slow one, and a producer for their topics."""
@@ -151,6 +163,7 @@ def test_a_hanging_broker_raises_its_alerts_and_inhibits_those_for_its_consequen
         follows = {"KafkaUnderReplicated", "KafkaFencedBroker", "LoadBalancerServerDown"}
         wait_for(production, *follows, minutes=12, held_back=True)
         assert not follows & delivered(production), "what follows from it is no news"
+        wait_for_pages(production, "Broker 3 is down", "partitions offline", "alerts firing")
     finally:
         production.container("kafka-3").unpause()
     harness.wait_for(lambda: "KafkaBrokerDown" not in firing(production), "the end of it", 300, pause=5)
@@ -182,8 +195,10 @@ def test_a_lost_quorum_and_an_unclean_election_raise_their_alerts(production):
 
 
 def test_stopping_the_registries_and_the_console_raises_their_alerts(production):
-    for name in ("schema-registry-1", "schema-registry-2", "kafka-ui"):
+    for name in ("schema-registry-1", "schema-registry-2"):
         production.container(name).stop()
+    wait_for_pages(production, "The Schema Registry is down")
+    production.container("kafka-ui").stop()
     wait_for(production, "SchemaRegistryDown", minutes=5)
     health = production.command("messaging", "health", "--stack", "prod", check=False)
     assert "monitoring is blind" in health.text

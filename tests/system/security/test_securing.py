@@ -1,6 +1,8 @@
 """Securing three running brokers without disturbing producers, and access control afterwards."""
 
+import html
 import json
+import re
 import threading
 from contextlib import contextmanager
 
@@ -11,7 +13,7 @@ from confluent_kafka import KafkaException, Producer
 from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, SchemaRegistryError
 
 from messaging.security import certificates
-from tests.support import cluster, harness
+from tests.support import cluster, harness, site_images
 
 STREAM = "sensor-data"
 pytestmark = pytest.mark.timeout(3600)
@@ -171,6 +173,25 @@ def test_web_pages_and_the_registry_require_a_login(production):
         assert client.get_latest_version("sensor-data-value").version == 1
         with pytest.raises(SchemaRegistryError, match="from git"):
             client.register_schema("mine-value", Schema('"string"', "AVRO"))
+
+
+def test_the_consoles_links_styles_and_redirects_stay_behind_the_load_balancer(production):
+    if site_images.page_is_kafka_ui():
+        return
+    password = production.pulumi("stack", "output", "operatorPassword", "--show-secrets").out.strip()
+    front = production.outputs()["uiUrl"]
+    overview = f"{front}/clusters/{production.name('iot-platform-prod')}"
+
+    def get(address):
+        answer = requests.get(address, auth=("operator", password), verify="ca.pem", timeout=30)
+        assert (answer.status_code, answer.url.startswith(front)) == (200, True), (address, answer.url)
+        return answer
+
+    paths = set(re.findall(r'(?:href|src)="(/[^"]*)"', get(front).text + get(overview).text))
+    types = {get(front + html.unescape(path)).headers["Content-Type"].partition(";")[0] for path in paths}
+
+    assert types == {"text/html", "text/css", "image/svg+xml", "application/json"}
+    assert get(f"{overview}//topics").url == f"{overview}/topics"
 
 
 @pytest.mark.parametrize(

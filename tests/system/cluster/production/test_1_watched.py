@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 import tarfile
 from typing import TYPE_CHECKING, Any
 
@@ -170,3 +171,7 @@ def test_a_dead_letter_raises_an_alert_that_the_console_shows(shared_production:
     if not site_images.page_is_kafka_ui():  # that shows no alerts
         page = f"http://localhost:{shared_production.port(8080)}/clusters/{shared_production.name('iot-platform-prod')}"
         assert "sensor-data.dlq.poison" in requests.get(f"{page}/monitoring", timeout=30).text
+        overview = requests.get(page, timeout=30).text
+        assert re.search(r"\d alerts? firing", overview)
+        assert "/dead-letters/sensor-data/poison" in overview
+        assert overview.count('<td data-label="Address"') == 3
