@@ -69,6 +69,7 @@ def create_app(
     app.before_request(partial(_refuse_foreign_host, host_names or HostNames()))
     app.before_request(_refuse_all_but_reads)
     app.after_request(lambda response: response.headers.update(HEADERS) or response)
+    app.after_request(_redirect_by_path)
     app.register_error_handler(HTTPException, _failed)
     return app
 
@@ -135,6 +136,13 @@ def _refuse_foreign_host(host_names: HostNames) -> Response | None:
 def _refuse_all_but_reads() -> None:
     if request.method not in READS:
         raise MethodNotAllowed(READS, "the console only reads: it answers only GET and HEAD")
+
+
+def _redirect_by_path(response: Response) -> Response:
+    """Flask's own redirects say ``http``, also if a load balancer in front of the console ends TLS."""
+    if response.location:
+        response.location = response.location.removeprefix(request.host_url.rstrip("/"))
+    return response
 
 
 def _failed(error: HTTPException) -> Response:

@@ -201,3 +201,9 @@ def test_backticks_are_code_in_an_action_but_not_in_a_groups_name(client, fire):
     assert (
         '<code class="mono">show &lt;b&gt;</code> or &lt;i&gt; <code class="mono">a</code> and ` b.' in page
     )
+
+
+def test_a_redirect_names_no_scheme_so_that_it_works_behind_a_secured_load_balancer(client):
+    answer = client.get(f"{OVERVIEW}//topics?q=a")
+
+    assert (answer.status_code, answer.location) == (308, f"{OVERVIEW}/topics?q=a")
