@@ -81,7 +81,14 @@ def letters(messages: Mapping[str, Any]) -> list[dict[str, Any]]:
     for message in messages["messages"]:
         headers = {header["name"]: header["value"].text for header in message["headers"]}
         facts = {name: headers.get(f"dlq.{name.replace('_', '.')}") for name in texts + numbers}
-        letters.append({"message": message} | facts | {name: number(facts[name]) for name in numbers})
+        is_cut = message["more_headers"] > 0 or any(
+            header["value"].truncated for header in message["headers"] if header["name"].startswith("dlq.")
+        )
+        letters.append(
+            {"message": message, "truncated": is_cut}
+            | facts
+            | {name: number(facts[name]) for name in numbers}
+        )
     return letters
 
 

@@ -5,14 +5,13 @@ No payload may make a page fail or slow. Pure: the caller provides the schemas.
 
 import codecs
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, NamedTuple
 
 from messaging.admin.codec import readable
 from messaging.admin.json_text import indented, json_line
-from messaging.admin.matching import Field
 from messaging.admin.model import Record
 from messaging.admin.record import name_of
 from messaging.registry.wire import HEADER, Coder, WireError, id_of
@@ -23,6 +22,7 @@ MAX_PARSED_BYTES = 128 * 1024
 
 _TOO_LARGE = f"too large to decode: more than {MAX_PARSED_BYTES} bytes"
 _MAX_PREVIEW = 200
+_MAX_CHARACTER_BYTES = 4
 _BINARY_CONTROLS = bytes(set(range(32)) - {9, 10, 13})
 _SPACE_IN_JSON = re.compile(r"(?<=[,:]) ")
 
@@ -67,7 +67,7 @@ def decode(
     """Return `data` in at most `most` characters; without `schemas`, it has no wire format."""
     if not data:
         return Decoded(format="null" if data is None else "empty", text="", size=0)
-    content = _content(data, schemas)
+    content = _content(data, schemas, most)
     if content.format == "hex":
         text = data[: most // 8].hex(" ")
         is_cut = len(data) > most // 8
@@ -112,22 +112,17 @@ def _without_spaces(query: str) -> str:
     return _SPACE_IN_JSON.sub("", query)
 
 
-def has_fields(
-    data: bytes | None, fields: Sequence[Field], schemas: SchemaLookup | None, problems: set[str]
-) -> bool:
-    """Whether the value of `data` has all `fields`; `problems` gets the reason if it could not be decoded."""
+def whole_value(data: bytes | None, schemas: SchemaLookup | None, problems: set[str]) -> Any:
+    """Return the value of `data`, or None; `problems` gets the reason if it could not be decoded."""
     if not data:
-        return False
+        return None
     content = _content(data, schemas) if len(data) <= MAX_PARSED_BYTES else _Content("hex", note=_TOO_LARGE)
     if content.note and not problems:  # one reason is enough
         problems.add(content.note)
-    try:
-        return all(field.is_in({"value": content.value}) for field in fields)
-    except RecursionError:
-        return False
+    return content.value
 
 
-def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
+def _content(data: bytes, schemas: SchemaLookup | None, most: int = MAX_TEXT) -> _Content:
     """Return the bytes by their schema, or as JSON, text or hex."""
     number = id_of(data) if schemas else None
     schema, note = schemas(number) if schemas and number else (None, None)
@@ -136,7 +131,7 @@ def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
     try:
         if schema:
             return _Content(schema.kind.lower(), readable(data, schema), number)
-        value = _plain(data[HEADER:] if number else data)
+        value = _plain(data[HEADER:] if number else data, most)
     except (WireError, RecursionError) as error:
         return _Content("hex", None, number, str(error))
     if value is None or (number and isinstance(value, str)):  # short bytes may look like anything
@@ -144,13 +139,13 @@ def _content(data: bytes, schemas: SchemaLookup | None) -> _Content:
     return _Content("text" if isinstance(value, str) else "json", value, number)
 
 
-def _plain(data: bytes) -> Any:
-    """Return `data` as text or JSON, shortened; None if it is neither."""
-    head = data[:MAX_PARSED_BYTES]
+def _plain(data: bytes, most: int) -> Any:
+    """Return `data` as text or JSON; None if it is neither. A shortened text is longer than `most`."""
+    head = data[: max(MAX_PARSED_BYTES, _MAX_CHARACTER_BYTES * (most + 2))]
     if len(head.translate(None, _BINARY_CONTROLS)) < len(head):
         return None
     try:
-        return readable(data, None) if head == data else codecs.utf_8_decode(head)[0]
+        return readable(data, None) if len(data) <= MAX_PARSED_BYTES else codecs.utf_8_decode(head)[0]
     except UnicodeDecodeError:
         return None
 

@@ -3,7 +3,7 @@
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from operator import itemgetter
 from typing import Any
@@ -26,6 +26,9 @@ MAX_MESSAGES = 500
 MAX_PAGE_TEXT = 1024 * 1024
 MAX_HEADERS = 50
 MAX_HEADER_TEXT = 2_000
+# Limits for a page with a single message.
+MAX_WHOLE_TEXT = 8 * 1024 * 1024
+MAX_WHOLE_HEADERS = 5_000
 REGISTRY_SECONDS = 2.0
 """Time limit of each request to a Schema Registry."""
 
@@ -52,6 +55,21 @@ class Query:
     limit: int = DEFAULT_LIMIT
     texts: Texts | None = None
     rest: Mapping[int, int] | None = None
+    order: str | None = None
+    """``newest`` or ``earliest``: which messages are listed first, if not those that the mode reads first."""
+    timestamp: int | None = None
+    """The timestamp that a single message had when it was linked to."""
+
+    @property
+    def is_latest_first(self) -> bool:
+        """Whether the list begins with its latest message."""
+        return (self.order or self.mode) == "newest"
+
+    @property
+    def is_single(self) -> bool:
+        """Whether it asks for the one message at an offset of a partition."""
+        has_place = self.mode == "offset" and None not in (self.partition, self.offset)
+        return has_place and self.limit == 1 and (self.texts, self.until, self.rest) == (None, None, None)
 
     @property
     def start(self) -> int | None:
@@ -62,11 +80,13 @@ class Query:
 def read(
     cluster: KafkaReader, registry: RegistryClient | None, name: str, query: Query, deadline: Deadline
 ) -> _Shown:
-    """Return the messages of a `query`, the latest first for ``newest``, otherwise the earliest.
+    """Return the messages of a `query`, in its order.
 
     ``limit`` is the number of messages read from each partition at most, ``unread`` has partitions without an
     answer, and ``searched`` the progress of a search for texts. ``earlier`` and ``later`` are the `rest` of
-    the neighbouring pages, in the modes ``newest`` and ``earliest``; None where there are no messages.
+    the neighbouring pages, in the modes ``newest`` and ``earliest``; None where the range has no more.
+    ``here`` is the `rest` of this page, and ``gone`` says why a single message is not at its offset.
+    ``total`` counts the messages of the partitions that answered, also those outside the range.
     """
     topic = find(cluster, name, deadline)
     partitions = [partition for partition in topic.partitions if query.partition in (None, partition.id)]
@@ -76,7 +96,11 @@ def read(
         partition_id for partition_id in topic.online_partitions if query.partition in (None, partition_id[1])
     ]
     log_marks = cluster.watermarks(partition_ids, deadline)
-    marks = _range(cluster, log_marks, query, deadline)
+    # The mode `offset` only says where a page begins: earlier pages lead out of it.
+    whole = _range(
+        cluster, log_marks, replace(query, offset=None) if query.mode == "offset" else query, deadline
+    )
+    marks = _rest_of(whole, query)
     share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(marks))))
     max_text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(marks))))
     # without a registry, the wire format has no meaning
@@ -87,7 +111,7 @@ def read(
     def read_range(begin: Offsets, end: Offsets, most: float = float("inf")) -> Iterator[_Shown]:
         records = cluster.scan(begin, end, deadline, float("inf") if search else most)
         fitting = search.fitting(records, begin, end) if search else records
-        return (_message(record, schemas, max_text) for record in fitting)
+        return (_message(record, schemas, max_text, is_whole=query.is_single) for record in fitting)
 
     if is_newest:
         # Begins with the last record and its transaction marker: when time runs out, the newest are read.
@@ -101,20 +125,40 @@ def read(
     messages.sort(key=itemgetter("partition", "offset"))
     if len(marks) > 1:
         messages.sort(key=lambda message: message["timestamp"] or 0)
+    start = {key: mark.high if is_newest else mark.low for key, mark in marks.items()}
     return {
-        "messages": messages[::-1] if is_newest else messages,
+        "messages": messages[::-1] if query.is_latest_first else messages,
         "limit": share,
         "stopped_by": "time" if late else None,
         "searched": searched,
         "unread": [partition.id for partition in partitions if (topic.name, partition.id) not in marks],
-        **_neighbours(
-            messages, {key: mark.high if is_newest else mark.low for key, mark in marks.items()}, log_marks
-        ),
+        "total": sum(mark.count for mark in log_marks.values()),
+        "here": _rest_text(start) or None,
+        "gone": _gone(query, messages, *log_marks.values()) if query.is_single and log_marks else None,
+        **_neighbours(messages, start, whole),
     }
 
 
+def _gone(query: Query, messages: Sequence[_Shown], log: Watermarks) -> str | None:
+    """Return why the single message of a query is not the first of `messages`; None if it is."""
+    offset = query.offset or 0
+    if offset < log.low:
+        return f"Retention or a purge has deleted it: the partition now begins at offset {log.low}"
+    if offset >= log.high:
+        return f"The partition ends before offset {log.high}: the topic may have been created again"
+    if not messages or messages[0]["offset"] != offset:
+        return "Compaction has removed it, or the offset belongs to a transaction marker"
+    if query.timestamp not in (None, messages[0]["timestamp"]):
+        return "A message with another timestamp has this offset now: the topic may have been created again"
+    return None
+
+
+def _rest_text(offsets: Offsets) -> str:
+    return ",".join(f"{number}:{offset}" for (_, number), offset in offsets.items())
+
+
 def _neighbours(
-    messages: Sequence[_Shown], start: Offsets, log_marks: Mapping[PartitionId, Watermarks]
+    messages: Sequence[_Shown], start: Offsets, whole: Mapping[PartitionId, Watermarks]
 ) -> dict[str, str | None]:
     """Return the offsets at which the previous and the next page continue. This page began at `start`."""
     firsts = dict(start)
@@ -124,11 +168,12 @@ def _neighbours(
         firsts[key] = min(firsts[key], message["offset"])
         ends[key] = max(ends[key], message["offset"] + 1)
 
-    def rest(offsets: Offsets, limit: str) -> str | None:
-        has_more = any(offset != getattr(log_marks[key], limit) for key, offset in offsets.items())
-        return ",".join(f"{number}:{at}" for (_, number), at in offsets.items()) if has_more else None
-
-    return {"earlier": rest(firsts, "low"), "later": rest(ends, "high")}
+    has_earlier = any(offset > whole[key].low for key, offset in firsts.items())
+    has_later = any(offset < whole[key].high for key, offset in ends.items())
+    return {
+        "earlier": _rest_text(firsts) if has_earlier else None,
+        "later": _rest_text(ends) if has_later else None,
+    }
 
 
 def _range(
@@ -145,6 +190,16 @@ def _range(
         high = mark.high if end is None else min(end.get(partition, mark.high), mark.high)
         low = mark.low if begin is None else begin.get(partition, mark.high)
         low = max(low, mark.low, query.offset or 0)
+        ranges[partition] = Watermarks(low=min(low, high), high=high)
+    return ranges
+
+
+def _rest_of(whole: Mapping[PartitionId, Watermarks], query: Query) -> dict[PartitionId, Watermarks]:
+    """Return the part of the query's range that earlier pages have left."""
+    ranges = {}
+    for partition, mark in whole.items():
+        low = max(mark.low, query.offset or 0)
+        high = mark.high
         if query.rest is not None:
             rest = query.rest.get(partition[1])
             if query.mode == "newest":
@@ -259,8 +314,13 @@ def _schemas(registry: RegistryClient, deadline: Deadline) -> TopicSchemas:
     return TopicSchemas(of_key=of_key, of_values=look_up)
 
 
-def _message(record: Record, schemas: TopicSchemas, most: int) -> _Shown:
+def _message(record: Record, schemas: TopicSchemas, most: int, *, is_whole: bool) -> _Shown:
     """Decode a record. Headers never have the registry's wire format; names may repeat."""
+    headers = record.headers[: MAX_WHOLE_HEADERS if is_whole else MAX_HEADERS]
+    header_text = MAX_HEADER_TEXT
+    if is_whole:
+        most = MAX_WHOLE_TEXT
+        header_text = max(header_text, most // max(1, len(headers)))
     texts = (record.key, record.value, *(value for _, value in record.headers))
     return {
         "topic": record.topic,
@@ -271,8 +331,12 @@ def _message(record: Record, schemas: TopicSchemas, most: int) -> _Shown:
         "key": decode(record.key, schemas.of_key(record), most=most, is_key=True),
         "value": decode(record.value, schemas.of_values, most=most),
         "headers": [
-            {"name": name[:MAX_HEADER_TEXT], "value": decode(value, most=MAX_HEADER_TEXT)}
-            for name, value in record.headers[:MAX_HEADERS]
+            {
+                "name": name[:header_text],
+                "name_truncated": len(name) > header_text,
+                "value": decode(value, most=header_text),
+            }
+            for name, value in headers
         ],
-        "more_headers": len(record.headers[MAX_HEADERS:]),
+        "more_headers": len(record.headers) - len(headers),
     }

@@ -84,6 +84,9 @@ def moment(text: str) -> int:
         return when
     meant = spellings.suggest_duration(text.removeprefix("-").removesuffix(" ago"))
     hint = f"Did you mean -{meant}? " if meant else ""
+    today = f"{time.strftime('%Y-%m-%d', time.gmtime())}T{text.zfill(len('09:18'))}"
+    if ":" in text and spellings.moment(today) is not None:
+        hint = f"Did you mean {today}? "
     raise PositionError(f"{text!r} is not a time. {hint}There are: 2026-01-31T12:00 (UTC), -1h, Unix time")
 
 

@@ -4,12 +4,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from messaging.admin.decode import TopicSchemas, contains_text, has_fields
+from messaging.admin.decode import TopicSchemas, contains_text, whole_value
 from messaging.admin.matching import Field
 from messaging.admin.model import Offsets, Record, Watermarks
 from messaging.admin.timed_reads import QueryError
 from messaging.errors import CommandError
 from messaging.kafka.model import PartitionId
+
+_ERROR_HEADERS = ("dlq.error.class", "dlq.error.message")
+_MOST_NAMES = 20
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -20,6 +23,8 @@ class Texts:
     value: str = ""
     header: str = ""
     """As ``name=value``."""
+    error: str = ""
+    """A part of the class or the message of a dead letter's error."""
     fields: tuple[str, ...] = ()
     """Fields that the value must have, as ``PATH=VALUE``: those of the commands' ``--field``."""
 
@@ -29,11 +34,16 @@ class Texts:
             (not self.key or contains_text(record.key, self.key, schemas.of_key(record), problems))
             and (not self.value or contains_text(record.value, self.value, schemas.of_values, problems))
             and (not self.header or any(self.header in header for header in _headers(record)))
+            and (not self.error or self.error in _error(record))
         )
 
 
 def _headers(record: Record) -> list[str]:
     return [f"{name}={(value or b'').decode(errors='replace')}" for name, value in record.headers]
+
+
+def _error(record: Record) -> str:
+    return ": ".join((record.header(name) or b"").decode(errors="replace") for name in _ERROR_HEADERS)
 
 
 class Search:
@@ -52,6 +62,10 @@ class Search:
             self._fields = [Field.parse(text) for text in texts.fields]
         except CommandError as error:
             raise QueryError(str(error)) from None
+        self._unseen = self._fields
+        """The fields that no record has had so far."""
+        self._names: list[str] | None = None
+        """The fields of the last value that lacked one of them."""
         self._schemas = schemas
         self._backwards = backwards
         self._start = {partition: mark.high if backwards else mark.low for partition, mark in marks.items()}
@@ -80,7 +94,8 @@ class Search:
 
         ``messages`` is the number of searched records, ``time`` the timestamp that was reached (ms since
         1970). ``rest`` has the partitions and offsets to continue from, None at the end. ``problem`` says why
-        records could not be decoded.
+        records could not be decoded. ``unknown_fields`` are the paths that no value had, and ``fields`` those
+        of the last value.
         """
         shown: dict[PartitionId, list[Mapping[str, Any]]] = {}
         for message in page:
@@ -103,11 +118,21 @@ class Search:
             ),
             "time": (max if self._backwards else min)(times, default=None),
             "problem": min(self._problems, default=None),
+            "unknown_fields": [] if self._names is None else [field.path for field in self._unseen],
+            "fields": self._names if self._unseen and self._names else [],
             "rest": ",".join(f"{partition}:{offset}" for (_, partition), offset in left.items()) or None,
         }
 
     def _matches(self, record: Record) -> bool:
-        return self._texts.are_in(record, self._schemas, self._problems) and (
-            not self._fields
-            or has_fields(record.value, self._fields, self._schemas.of_values, self._problems)
-        )
+        has_texts = self._texts.are_in(record, self._schemas, self._problems)
+        if not self._fields or not (has_texts or self._unseen):
+            return has_texts
+        value = whole_value(record.value, self._schemas.of_values, self._problems)
+        message = {"value": value}
+        try:
+            if self._unseen and value is not None:
+                self._unseen = [field for field in self._unseen if not field.values_in(message)]
+                self._names = list(value)[:_MOST_NAMES] if isinstance(value, dict) else self._names or []
+            return has_texts and all(field.is_in(message) for field in self._fields)
+        except RecursionError:
+            return False

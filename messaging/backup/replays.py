@@ -5,6 +5,7 @@ from typing import Any
 
 from confluent_kafka import Producer
 
+from messaging.admin import ledger, legacy
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
@@ -12,8 +13,6 @@ from messaging.backup.log.reader import watermarks
 from messaging.conventions.naming import REPLAYS_TOPIC
 from messaging.errors import MessagingError
 from messaging.kafka.model import PartitionId, TopicMetadata
-from messaging.messages import legacy
-from messaging.messages.replay import ledger
 from messaging.streams.dead_letters import stream_of
 
 

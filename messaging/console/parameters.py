@@ -1,13 +1,20 @@
 """Parses the parameters of a request."""
 
 import re
+from collections.abc import Callable
+from typing import Any, NoReturn
 
 from flask import abort, request
+from werkzeug.exceptions import BadRequest
 
 from messaging.admin import messages
 from messaging.admin.messages import Query
 from messaging.admin.positions import PositionError, moment
 from messaging.admin.search import Texts
+from messaging.admin.timed_reads import Deadline, QueryError
+
+_THOUSANDS = re.compile(r"[0-9]{1,3}([\s,][0-9]{3})+")
+"""A number as pages and commands print it."""
 
 
 def required(name: str) -> str:
@@ -21,10 +28,30 @@ def required(name: str) -> str:
 def number(name: str, least: int = 1, most: int = 2**31 - 1) -> int | None:
     """A numeric parameter; None if it is missing."""
     text = request.args.get(name, "").strip()
+    if _THOUSANDS.fullmatch(text):
+        text = re.sub(r"\D", "", text)
     is_number = text.isascii() and text.isdigit() and len(text) <= len(str(most))
     if text and not (is_number and least <= int(text) <= most):
-        abort(400, f"{name} is {text[:40]!r}; allowed: {least} to {most}")
+        abort(400, f"{name} is {text[:40]!r}; allowed: a whole number from {least} to {most}")
     return int(text) if text else None
+
+
+def query_and_reader(
+    read: Callable[[Query, Deadline], dict[str, Any]],
+) -> tuple[Query, Callable[[Deadline], dict[str, Any]]]:
+    """The query and its reader. If a page's form has a mistake, the reader reports it, so the form stays."""
+    try:
+        wanted = query()
+    except BadRequest as error:
+        if (request.endpoint or "").startswith("console.api_"):
+            raise
+        fault = error.description
+
+        def refuse(_: Deadline) -> NoReturn:
+            raise QueryError(fault)
+
+        return Query(), refuse
+    return wanted, lambda deadline: read(wanted, deadline)
 
 
 def query() -> Query:
@@ -34,7 +61,10 @@ def query() -> Query:
         abort(400, f"mode is {mode!r}; allowed: newest, earliest, offset, time")
     if mode in ("offset", "time"):
         required(mode)
-    texts = {name: request.args.get(name, "").strip() for name in ("key", "value", "header")}
+    order = request.args.get("order") or None
+    if order not in (None, "newest", "earliest"):
+        abort(400, f"order is {order!r}; allowed: newest, earliest")
+    texts = {name: request.args.get(name, "").strip() for name in ("key", "value", "header", "error")}
     fields = tuple(filter(None, map(str.strip, request.args.getlist("field"))))
     return Query(
         mode=mode,
@@ -45,6 +75,8 @@ def query() -> Query:
         limit=number("limit", most=messages.MAX_MESSAGES) or messages.DEFAULT_LIMIT,
         texts=Texts(**texts, fields=fields) if fields or any(texts.values()) else None,
         rest=_rest(),
+        order=order,
+        timestamp=number("timestamp", 0, 10**19),
     )
 
 
@@ -61,6 +93,6 @@ def _moment(name: str) -> int | None:
     """A parameter with a time; None if it is missing."""
     text = request.args.get(name, "").strip()
     try:
-        return moment(text) if text else None
+        return moment(text.removesuffix(" UTC")) if text else None
     except PositionError as error:
         abort(400, f"{name}: {error}")

@@ -12,7 +12,7 @@ from messaging.admin import backup_status, brokers, dead_letters, groups, messag
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.prometheus import Prometheus
 from messaging.admin.timed_reads import Deadline, ReadResult, attempt, gather, shared
-from messaging.console import boards, parameters
+from messaging.console import boards, letters, parameters
 from messaging.console.verdict import judge
 from messaging.registry.client import RegistryClient
 from messaging.security.service_login import ServiceLogin
@@ -37,6 +37,10 @@ class ConsoleCluster:
     """What the backup service asks for."""
     owners: Path | None = None
     """The file with the streams' owners and purposes."""
+    stack: str = ""
+    """The stack's name, for the commands that pages show."""
+    manual: str = ""
+    """The address of the published manual, for links to runbooks."""
 
 
 View = tuple[str, Readers | Mapping[str, ReadResult], dict[str, Any]]
@@ -138,9 +142,9 @@ def topic(cluster: ConsoleCluster, name: str) -> View:
 
 def message_list(cluster: ConsoleCluster, name: str) -> View:
     """Messages of a topic: from its end, by offset, by time, by text, or by fields."""
-    query = parameters.query()
+    query, read = parameters.query_and_reader(partial(messages.read, cluster.kafka, cluster.registry, name))
     readers: Readers = {
-        "messages": partial(messages.read, cluster.kafka, cluster.registry, name, query),
+        "messages": read,
         "topic": partial(topics.find, cluster.kafka, name),
     }
     times = {key: request.args.get(key, "") for key in ("time", "until")}
@@ -186,14 +190,20 @@ def dead_letter_queue(cluster: ConsoleCluster, stream: str, error_class: str) ->
     if error_class not in dead_letters.SUFFIXES:
         abort(404, f"there is no class {error_class!r}; the classes are {', '.join(dead_letters.SUFFIXES)}")
     queue = dead_letters.queue_names(stream)[error_class]
-    query = parameters.query()
-    read = shared(partial(messages.read, cluster.kafka, cluster.registry, queue, query))
+    query, reader = parameters.query_and_reader(
+        partial(messages.read, cluster.kafka, cluster.registry, queue)
+    )
+    read = shared(reader)
     readers: dict[str, Callable[[Deadline], Any]] = {
-        "letters": lambda deadline: dead_letters.letters(read(deadline))
+        "letters": lambda deadline: dead_letters.letters(read(deadline)),
+        "range": lambda deadline: {key: value for key, value in read(deadline).items() if key != "messages"},
+        "progress": partial(letters.progress, cluster.kafka, queue, read),
+        "commands": lambda deadline: letters.commands(queue, cluster.stack, read(deadline)),
     }
     if query.texts:
         readers["searched"] = lambda deadline: read(deadline)["searched"]
     values = {"stream": stream, "error_class": error_class, "queue": queue, "query": query}
+    values |= {"stack": cluster.stack, "manual": cluster.manual}
     return queue, readers, values
 
 

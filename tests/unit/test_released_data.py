@@ -12,6 +12,7 @@ from types import SimpleNamespace
 import pytest
 from pulumi.runtime.rpc import unwrap_rpc_secret
 
+from messaging.admin import ledger, legacy
 from messaging.admin.model import Record
 from messaging.backup import checkpoints
 from messaging.backup.archive.archive import ArchiveReader
@@ -27,8 +28,7 @@ from messaging.conventions.urns import Urn
 from messaging.errors import MessagingError
 from messaging.kafka import batches, progress_note
 from messaging.kafka.model import Partition
-from messaging.messages import legacy
-from messaging.messages.replay import ledger, messages
+from messaging.messages.replay import messages
 from messaging.operations.recovery import first_state
 from messaging.operations.repair import replica_order
 from messaging.registry.check import subject_from_inputs

@@ -12,11 +12,11 @@ from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from typing import IO, NamedTuple
 
+from messaging.admin.ledger import Ledger
 from messaging.backup.restore.source import Chunk, SavedLog, SavedTopic
 from messaging.kafka import batches, raw_records
 from messaging.kafka.partitioning import KEY_HASHES
 from messaging.kafka.raw_records import Content
-from messaging.messages.replay.ledger import Ledger
 
 Partitioner = Callable[[bytes], int]
 

@@ -11,6 +11,7 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any
 
+from messaging.admin.ledger import Ledger
 from messaging.backup import share_groups
 from messaging.backup.archive import ends, members, records, snapshot
 from messaging.backup.archive.archive import RECORDS, ArchiveReader
@@ -19,7 +20,6 @@ from messaging.kafka import batches
 from messaging.kafka.batches import Batch, UnreadableError
 from messaging.kafka.damage import RUNBOOK
 from messaging.kafka.model import PartitionId
-from messaging.messages.replay.ledger import Ledger
 from messaging.texts.text import counted
 
 CUT = " from:"

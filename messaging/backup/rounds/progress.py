@@ -11,6 +11,7 @@ from contextlib import suppress
 from typing import Any
 from uuid import UUID
 
+from messaging.admin import ledger, legacy
 from messaging.admin.timed_reads import Deadline, ReadError
 from messaging.backup import contents, share_groups
 from messaging.backup.log.brokers import SECONDS, Brokers
@@ -23,8 +24,6 @@ from messaging.kafka.damage import ReplicaDamage
 from messaging.kafka.logs import FetchPosition
 from messaging.kafka.model import SHARE, Metadata
 from messaging.kafka.protocol import NodeError
-from messaging.messages import legacy
-from messaging.messages.replay import ledger
 from messaging.streams.dead_letters import stream_of
 
 Rows = list[list[Any]]

@@ -13,12 +13,13 @@ from typing import Any
 from confluent_kafka import IsolationLevel, KafkaException
 from confluent_kafka.admin import AdminClient
 
+from messaging.admin import ledger
 from messaging.admin.cluster import error_text
+from messaging.admin.ledger import ReplayError
 from messaging.admin.model import Record
 from messaging.admin.scan import scan
 from messaging.kafka.model import PartitionId, TopicMetadata
-from messaging.messages.replay import ledger, messages
-from messaging.messages.replay.ledger import ReplayError
+from messaging.messages.replay import messages
 from messaging.messages.replay.messages import Decision, Fate
 
 _BY_KEY = -1

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from confluent_kafka import KafkaException
 
-from messaging.admin import dead_letters, formats, lookup
+from messaging.admin import dead_letters, formats, ledger, lookup
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Offsets, Record, Watermarks
@@ -15,7 +15,6 @@ from messaging.admin.positions import parse_range
 from messaging.admin.scan import scan
 from messaging.errors import CommandError, MessagingError
 from messaging.kafka.model import PartitionId, TopicMetadata
-from messaging.messages.replay import ledger
 from messaging.messages.replay.copies import Readers
 
 log = logging.getLogger(__name__)

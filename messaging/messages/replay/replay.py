@@ -15,11 +15,12 @@ from typing import Any, NamedTuple
 
 from confluent_kafka import KafkaException, Producer
 
-from messaging.admin import dead_letters, lookup
+from messaging.admin import dead_letters, ledger, legacy, lookup
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.json_text import json_line
+from messaging.admin.ledger import QueueLedger, ReplayError
 from messaging.admin.lookup import deadline
 from messaging.admin.model import Record
 from messaging.admin.record import name_of, parts_of
@@ -28,14 +29,12 @@ from messaging.admin.timed_reads import ReadError
 from messaging.conventions.naming import REPLAY_PREFIX, REPLAYS_TOPIC
 from messaging.errors import CommandError
 from messaging.kafka.model import PartitionId, TopicMetadata
-from messaging.messages import legacy
 from messaging.messages.produce.sending import producer_of, settings_of
-from messaging.messages.replay import ledger, messages, queues
+from messaging.messages.replay import messages, queues
 from messaging.messages.replay.compacted import CompactedStream
 from messaging.messages.replay.copies import Copies, Readers
 from messaging.messages.replay.dead_letter_text import OffsetRanges
 from messaging.messages.replay.filters import Filter
-from messaging.messages.replay.ledger import QueueLedger, ReplayError
 from messaging.messages.replay.messages import Decision, Fate
 from messaging.messages.replay.payloads import Payloads, deployed_route
 from messaging.stack import Stack

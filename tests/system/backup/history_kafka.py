@@ -11,6 +11,7 @@ from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, C
 from typer.testing import CliRunner
 
 from messaging import client
+from messaging.admin import ledger
 from messaging.admin.alter.groups import IDLE
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.scan import scan
@@ -20,7 +21,7 @@ from messaging.cli.main import app
 from messaging.cli.output import options
 from messaging.errors import MessagingError
 from messaging.kafka.protocol import CLIENT_ID
-from messaging.messages.replay import ledger, messages
+from messaging.messages.replay import messages
 from messaging.registry.client import RegistryClient
 from tests.support.backups import empty_registry
 from tests.support.rounds import Site

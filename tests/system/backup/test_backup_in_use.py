@@ -9,6 +9,7 @@ from contextlib import closing, contextmanager
 import pytest
 from confluent_kafka import Producer
 
+from messaging.admin import ledger
 from messaging.admin.alter import groups, topic_setting
 from messaging.admin.timed_reads import Deadline
 from messaging.backup import quotas, replays
@@ -18,7 +19,6 @@ from messaging.backup.log.reader import LogReader
 from messaging.errors import MessagingError
 from messaging.kafka import batches, configs, protocol
 from messaging.kafka import cluster as nodes
-from messaging.messages.replay import ledger
 from messaging.registry.client import RegistryClient
 from tests.support import harness
 from tests.support.backups import Kafka, killed_after, progress, rewritten

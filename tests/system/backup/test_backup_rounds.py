@@ -13,6 +13,7 @@ from unittest.mock import Mock
 import pytest
 
 from messaging.admin.alter import groups
+from messaging.admin.ledger import Ledger
 from messaging.backup import replays
 from messaging.backup.log import brokers
 from messaging.backup.restore import points
@@ -20,7 +21,6 @@ from messaging.backup.rounds import copying
 from messaging.backup.rounds.rounds import ForeignHistoryError
 from messaging.backup.store import StoreError
 from messaging.backup.store.objects import Objects
-from messaging.messages.replay.ledger import Ledger
 from messaging.registry.client import RegistryClient
 from messaging.services.backup import settings
 from messaging.services.backup.service import BackupProgram

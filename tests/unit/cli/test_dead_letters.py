@@ -7,12 +7,12 @@ from unittest.mock import MagicMock
 import pytest
 from typer.testing import CliRunner
 
-from messaging.admin import lookup
+from messaging.admin import ledger, lookup
 from messaging.admin.model import Record, Watermarks
 from messaging.cli import context, dead_letters, output
 from messaging.errors import CommandError
 from messaging.messages import consume
-from messaging.messages.replay import ledger, queues, replay
+from messaging.messages.replay import queues, replay
 
 QUEUE = "orders.dlq"
 PARTITION = (QUEUE, 0)

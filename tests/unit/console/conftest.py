@@ -4,12 +4,27 @@ import pytest
 from flask import Flask
 from jinja2 import FileSystemBytecodeCache
 
+from messaging.admin import ledger
 from tests.fakes.kafka_reader import FakeKafka
 
 
 @pytest.fixture
 def kafka():
     return FakeKafka()
+
+
+@pytest.fixture(autouse=True)
+def ledgers(monkeypatch):
+    """What was replayed or dismissed, by partition of a queue."""
+    recorded = {}
+
+    def read(_cluster, _queue, starts, **_):
+        return ledger.QueueLedger(
+            "id", {key: recorded.get(key, ledger.Ledger(low)) for key, low in starts.items()}
+        )
+
+    monkeypatch.setattr(ledger, "read", read)
+    return recorded
 
 
 @pytest.fixture(autouse=True)

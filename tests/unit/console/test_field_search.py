@@ -91,7 +91,7 @@ def test_continued_search_keeps_its_fields(client, topic):
 )
 def test_search_warns_of_messages_whose_fields_it_cannot_read(client, kafka, topic, value):
     def warns():
-        return "notice warn" in client.get(PAGES[topic], query_string={"field": "a=*"}).text
+        return "could not be decoded" in client.get(PAGES[topic], query_string={"field": "a=*"}).text
 
     assert not warns()
     kafka.add_record(topic, value)

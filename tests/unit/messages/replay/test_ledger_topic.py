@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import pytest
 from confluent_kafka import KafkaError, KafkaException
 
+from messaging.admin import ledger
 from messaging.admin.model import ConfigEntry
 from messaging.conventions.naming import REPLAYS_TOPIC
-from messaging.messages.replay import ledger
 
 IN_SYNC = "min.insync.replicas"
 LIMIT = "max.message.bytes"

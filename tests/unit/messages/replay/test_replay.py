@@ -5,11 +5,11 @@ from collections import Counter
 
 import pytest
 
+from messaging.admin.ledger import Ledger
 from messaging.admin.model import Record
 from messaging.errors import CommandError
 from messaging.messages.replay.dead_letter_text import keys_text
 from messaging.messages.replay.filters import Filter
-from messaging.messages.replay.ledger import Ledger
 from messaging.messages.replay.messages import message, needed_limit, replays
 
 

@@ -22,13 +22,13 @@ from confluent_kafka import (
 )
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
+from messaging.admin import legacy
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.conventions.naming import REPLAYS_TOPIC
 from messaging.errors import MessagingError
 from messaging.kafka.model import PartitionId, TopicMetadata
-from messaging.messages import legacy
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
@@ -66,6 +66,10 @@ class Ledger:
     def was_replayed(self, offset: int) -> bool:
         """Return whether a dead letter was replayed."""
         return offset < self._next and offset not in self._left
+
+    def count_waiting(self, end: int) -> int:
+        """Return how many dead letters before the offset `end` were not replayed."""
+        return sum(offset < end for offset in self._left) + max(0, end - self._next)
 
     def mark(self, offset: int, *, done: bool) -> None:
         """Records whether a dead letter was replayed. Offsets without a dead letter need no mark."""
