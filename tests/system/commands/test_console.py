@@ -14,6 +14,7 @@ PAGES = {
     "": "kafka-dev",
     "/topics": "sensor-data",
     "/topics/metrics": "604800000",
+    "/topics/metrics.dlq": "Measurements of the applications themselves.",
     "/topics/sensor-data/messages": "celsius",
     "/topics/system-logs/messages": "&lt;script&gt;",
     "/groups": "ingest",
