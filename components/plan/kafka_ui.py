@@ -77,7 +77,12 @@ def service(
 def _page(cluster: Topology, settings: Settings) -> Blueprint:
     has_dashboards = settings.ui_product == CONSOLE and settings.monitoring is not None
     guards = pages.names(ports.UI, settings).variables() | service_logins.variables(settings)
-    of_console = guards | {"KAFKA_CLUSTERS_0_OWNERS": OWNERS_FILE}
+    of_console = guards | {
+        "KAFKA_CLUSTERS_0_OWNERS": OWNERS_FILE,
+        "KAFKA_CLUSTERS_0_STACK": settings.owner.stack,
+    }
+    if settings.monitoring:
+        of_console["KAFKA_CLUSTERS_0_MANUAL"] = monitoring.manual_url(settings.monitoring, settings)
     own = of_console if settings.ui_product == CONSOLE else _of_kafka_ui(settings)
     return Blueprint(
         name=settings.owner.name(f"kafka-ui{settings.deployment.suffix}"),

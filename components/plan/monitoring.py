@@ -94,9 +94,7 @@ def service(
     if monitoring is None:
         return None
     host = pages.host(settings)
-    page = Page(
-        port=ports.PROMETHEUS, container=_front("prometheus", settings), host=host, output="prometheusUrl"
-    )
+    page = _prometheus_page(settings)
     alertmanager = _alertmanager(monitoring, page, cluster, settings)
     watched = _watched_hosts(host, cluster, settings)
     exporters = tuple(_node_exporter(machine, cluster, settings) for machine in watched)
@@ -150,6 +148,16 @@ def service(
 def address(settings: Settings) -> str:
     """Returns Prometheus' URL on the Docker network."""
     return f"http://{_front('prometheus', settings)}:{ports.PROMETHEUS}"
+
+
+def manual_url(monitoring: MonitoringSettings, settings: Settings) -> str:
+    """Returns where people read the manual: Prometheus serves it, unless it is published elsewhere."""
+    return monitoring.manual_url or f"{_prometheus_page(settings).url(settings)}/user"
+
+
+def _prometheus_page(settings: Settings) -> Page:
+    container = _front("prometheus", settings)
+    return Page(port=ports.PROMETHEUS, container=container, host=pages.host(settings), output="prometheusUrl")
 
 
 def node_exporter_name(settings: Settings, host: Host) -> str:
@@ -221,7 +229,7 @@ def _prometheus(
             "/etc/prometheus/prometheus.yml": config,
             "/etc/prometheus/rules/limits.yaml": monitoring_files.limits(monitoring),
             "/etc/prometheus/rules/alerts.yaml": monitoring_files.alerts(
-                monitoring.manual_url or f"{page.url(settings)}/user",
+                manual_url(monitoring, settings),
                 settings.owner.stack,
                 are_own=settings.existing is None,
                 has_bridge=bool(settings.mqtt),

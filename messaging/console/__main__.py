@@ -152,6 +152,8 @@ def _cluster(prefix: str, environment: Mapping[str, str], faults: list[str]) -> 
         prometheus=Prometheus(prometheus, user=own) if prometheus else None,
         backup=values["BACKUP"],
         login=own,
+        stack=environment.get(f"{prefix}STACK", ""),
+        manual=environment.get(f"{prefix}MANUAL", "").rstrip("/"),
         owners=Path(file) if (file := environment.get(f"{prefix}OWNERS")) else None,
     )
 

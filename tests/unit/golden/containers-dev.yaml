@@ -599,7 +599,8 @@ kafka-ui-dev:
   KAFKA_CLUSTERS_0_NAME: iot-platform-dev
   KAFKA_CLUSTERS_0_OWNERS: /etc/stream-owners.json
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://schema-registry-dev:8081
-  built-from: f2e8b4f5f026e7af
+  KAFKA_CLUSTERS_0_STACK: dev
+  built-from: 66f433e5c2e3b636
   command: ''
   image: i/ui:1
   ports: 8080:8080

@@ -1919,6 +1919,7 @@ kafka-lb-c:
 kafka-ui:
   CONSOLE_DIRECT_PORT: '8080'
   KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: 10.0.0.1:9392,10.0.0.2:9393,10.0.0.3:9394
+  KAFKA_CLUSTERS_0_MANUAL: https://10.0.0.1:9190/user
   KAFKA_CLUSTERS_0_NAME: iot-platform-prod
   KAFKA_CLUSTERS_0_OWNERS: /etc/stream-owners.json
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus:9090
@@ -1928,8 +1929,9 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_LOCATION: /etc/kafka/secrets/own-ca.pem
   KAFKA_CLUSTERS_0_PROPERTIES_SSL_TRUSTSTORE_TYPE: PEM
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
+  KAFKA_CLUSTERS_0_STACK: dev
   MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
-  built-from: b88f0215a9797251
+  built-from: cadaa7a802d936ed
   command: ''
   image: i/ui:1
   ports: ''

@@ -1840,11 +1840,13 @@ kafka-lb:
   ports: 9095:19095, 8081:8081, 8404:8404
 kafka-ui:
   KAFKA_CLUSTERS_0_BOOTSTRAPSERVERS: kafka-1:9092,kafka-2:9092,kafka-3:9092
+  KAFKA_CLUSTERS_0_MANUAL: http://localhost:9090/user
   KAFKA_CLUSTERS_0_NAME: iot-platform-prod
   KAFKA_CLUSTERS_0_OWNERS: /etc/stream-owners.json
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus-proxy:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
-  built-from: 97881ca80c1b9f82
+  KAFKA_CLUSTERS_0_STACK: dev
+  built-from: '9599587815188683'
   command: ''
   image: i/ui:1
   ports: 8080:8080
