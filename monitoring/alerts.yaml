@@ -171,6 +171,13 @@ groups:
           action: "`messaging health` says how to give it a spare replica"
           runbook: docs/runbooks.md#a-topic-cannot-lose-a-broker
 
+  # A look back over days reads every sample on the way, so it gets a series with few. A sample counts for 5 minutes.
+  - name: sparse
+    interval: 4m
+    rules:
+      - record: partition:end_offset:sparse
+        expr: max by (topic, partition) (kafka_topic_partition_current_offset{topic!~"_.+"})
+
   # Consumer lag as a time: the age of a group's oldest unread message. It needs only offsets, which every exporter has.
   - name: lag
     interval: 30s
@@ -194,7 +201,7 @@ groups:
         expr: >-
           max by (consumergroup, topic) (
             3600 * (count_over_time((
-              max by (topic, partition) (kafka_topic_partition_current_offset <= kafka_topic_partition_current_offset @ end())
+              partition:end_offset:sparse <= max by (topic, partition) (kafka_topic_partition_current_offset @ end())
               > on (topic, partition) group_right () group:unread_offset:second @ end()
             )[7d:1h]) - 1) > 6 * 3600
             or 300 * (count_over_time((

@@ -1951,7 +1951,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: e829c7e3b9bb35f2
+  built-from: 0ce1fadb7b69c5f4
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual --web.listen-address=:9090 --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''

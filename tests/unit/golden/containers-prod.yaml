@@ -1856,7 +1856,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: e433d172018b567b
+  built-from: 78edbfa9608436bd
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual --web.listen-address=:6666
   image: i/monitoring:1
   ports: ''
