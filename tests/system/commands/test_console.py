@@ -1,6 +1,7 @@
 """The console shows the platform's data, and never runs scripts that are in that data."""
 
 import json
+import shlex
 
 import pytest
 import requests
@@ -108,6 +109,39 @@ def test_the_newest_messages_are_shown_also_large_ones_and_those_of_transactions
         assert _offsets(f"{page}?limit=4") == {6: "text", 4: "hex", 2: "hex", 0: "text"}
     finally:
         admin.delete_topics([topic])[topic].result(30)
+
+
+def test_a_queues_commands_replay_and_dismiss_just_its_pages_letters_which_it_then_marks(made, console):
+    kafka = {"bootstrap.servers": f"localhost:{made.port(9092)}"}
+    names = ["console-letters", "console-letters.dlq"]
+    admin = AdminClient(kafka)
+    for created in admin.create_topics([NewTopic(name, 1, 1) for name in names]).values():
+        created.result(30)
+
+    def page(error=""):
+        address = f"{console.replace('/clusters/', '/api/clusters/')}/dead-letters/{names[0]}/general"
+        answer = {}
+
+        def is_complete():
+            answer.update(requests.get(address, params={"error": error}, timeout=30).json())
+            return not answer["errors"] and answer["letters"]
+
+        harness.wait_for(is_complete, "the page read all its parts")
+        return answer
+
+    try:
+        producer = Producer(kafka)
+        for error in ("replay", "keep", "dismiss"):
+            producer.produce(names[1], b"{}", headers={"dlq.error.message": error})
+        assert producer.flush(30) == 0
+        for verb in ("replay", "dismiss"):
+            (command,) = page(verb)["commands"][verb]
+            made.command(*shlex.split(command), "--execute")
+
+        assert page()["progress"] == {"waiting": 1, "done": [[0, 0], [0, 2]]}
+    finally:
+        for deleted in admin.delete_topics(names).values():
+            deleted.result(30)
 
 
 def _offsets(page):
