@@ -15,12 +15,11 @@ from typing import Any
 
 from confluent_kafka import (
     IsolationLevel,
-    KafkaError,
     KafkaException,
     TopicCollection,
     TopicPartition,
 )
-from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
+from confluent_kafka.admin import AdminClient, OffsetSpec
 
 from messaging.admin import legacy
 from messaging.admin.cluster import KafkaReader, error_text
@@ -28,21 +27,15 @@ from messaging.admin.scan import scan
 from messaging.admin.timed_reads import Deadline
 from messaging.conventions.naming import REPLAYS_TOPIC
 from messaging.errors import MessagingError
-from messaging.kafka.model import PartitionId, TopicMetadata
+from messaging.kafka.model import PartitionId
 from messaging.waiting import until
 
 log = logging.getLogger(__name__)
 
-LARGEST_RECORD = 8 * 1024 * 1024
-"""Bytes, the most that MSK Serverless allows. Ten million messages, half replayed, take under 2 MB."""
 _SECONDS = 20.0
 _STABLE_SECONDS = 90.0
 """Longer than the timeout of a transaction that a killed replay left open."""
 _BRIEF_SECONDS = 3.0
-_IN_SYNC = "min.insync.replicas"
-_LIMIT = "max.message.bytes"
-_OF_TOPIC = "dynamic topic config"
-_REFUSED_SETTING = (KafkaError.INVALID_CONFIG, KafkaError.POLICY_VIOLATION, KafkaError.INVALID_REQUEST)
 
 
 class ReplayError(MessagingError):
@@ -137,34 +130,6 @@ def read(
     for partition, ledger in ledgers.items():
         ledger.start(starts[partition])
     return QueueLedger(queue_id, ledgers)
-
-
-def create_topic(cluster: KafkaReader, queue: TopicMetadata) -> None:
-    """Creates the topic of ledgers with as many replicas as the queue has, unless it exists.
-
-    It gets only settings that the queue itself overrides, so none that `kafka.without` names. If a hosted
-    service refuses a setting, the topic is created without it.
-    """
-    deadline = Deadline(_SECONDS)
-    if REPLAYS_TOPIC in cluster.metadata(deadline, fresh=True).topics:
-        return
-    entries = cluster.topic_config(queue.name, deadline)
-    own = {entry.name: str(entry.value) for entry in entries if entry.source == _OF_TOPIC}
-    in_sync = {_IN_SYNC: own[_IN_SYNC]} if _IN_SYNC in own else {}
-    limit = {_LIMIT: str(LARGEST_RECORD)} if _LIMIT in own else {}
-    admin = AdminClient(cluster.client)
-    for settings in (in_sync | limit, in_sync, limit, {}):
-        new = NewTopic(REPLAYS_TOPIC, 1, queue.replication, config={"cleanup.policy": "compact", **settings})
-        try:
-            admin.create_topics([new], request_timeout=_SECONDS)[REPLAYS_TOPIC].result()
-        except KafkaException as error:
-            if settings and error.args[0].code() in _REFUSED_SETTING:
-                continue
-            if error.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS:
-                raise ReplayError(
-                    f"nothing was replayed: cannot create {REPLAYS_TOPIC}: {error_text(error)}"
-                ) from None
-        return
 
 
 def ends(

@@ -6,6 +6,7 @@ from typing import Any
 from confluent_kafka import Producer
 
 from messaging.admin import ledger, legacy
+from messaging.admin.alter import ledger_topic
 from messaging.admin.alter.results import SECONDS
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.lookup import deadline
@@ -37,11 +38,11 @@ def read(cluster: KafkaReader, queue: TopicMetadata, groups: Collection[str]) ->
 
 def write(cluster: KafkaReader, replayed: Mapping[PartitionId, tuple[int, list[bool]]]) -> None:
     """Record which restored messages were replayed, from each partition's start offset and flags."""
-    producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger.LARGEST_RECORD})
+    producer = Producer({**cluster.client, "acks": "all", "message.max.bytes": ledger_topic.LARGEST_RECORD})
     topics = cluster.metadata(deadline()).topics
     errors: list[Any] = []
     for queue in sorted({topic for topic, _ in replayed}):
-        ledger.create_topic(cluster, topics[queue])
+        ledger_topic.create(cluster, topics[queue])
         starts = {
             partition: start_offset
             for partition, (start_offset, _) in replayed.items()

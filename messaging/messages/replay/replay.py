@@ -15,8 +15,8 @@ from typing import Any, NamedTuple
 
 from confluent_kafka import KafkaException, Producer
 
-from messaging.admin import dead_letters, ledger, legacy, lookup
-from messaging.admin.alter import groups, topic_setting
+from messaging.admin import dead_letters, legacy, lookup
+from messaging.admin.alter import groups, ledger_topic, topic_setting
 from messaging.admin.cluster import KafkaReader, error_text
 from messaging.admin.codec import TopicCodec
 from messaging.admin.json_text import json_line
@@ -290,7 +290,7 @@ class Replay:
 
     def _producer(self, queue: TopicMetadata) -> Producer:
         """Create a producer, which aborts an interrupted replay's transaction. Then read the ledger."""
-        ledger.create_topic(self._cluster, queue)
+        ledger_topic.create(self._cluster, queue)
         settings = {"transactional.id": f"{REPLAY_PREFIX}{queue.name}"}
         producer = producer_of(self._cluster, self._limit, **settings)
         try:

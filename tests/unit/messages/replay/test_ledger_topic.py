@@ -6,7 +6,8 @@ from types import SimpleNamespace
 import pytest
 from confluent_kafka import KafkaError, KafkaException
 
-from messaging.admin import ledger
+from messaging.admin.alter import ledger_topic
+from messaging.admin.ledger import ReplayError
 from messaging.admin.model import ConfigEntry
 from messaging.conventions.naming import REPLAYS_TOPIC
 
@@ -36,8 +37,8 @@ def created(monkeypatch, sources, refused=()):
     cluster = SimpleNamespace(
         metadata=lambda *_, **__: SimpleNamespace(topics={}), topic_config=lambda *_: entries, client={}
     )
-    monkeypatch.setattr(ledger, "AdminClient", lambda _: SimpleNamespace(create_topics=create_topics))
-    ledger.create_topic(cluster, SimpleNamespace(name="orders.dlq", replication=3))
+    monkeypatch.setattr(ledger_topic, "AdminClient", lambda _: SimpleNamespace(create_topics=create_topics))
+    ledger_topic.create(cluster, SimpleNamespace(name="orders.dlq", replication=3))
     (topic,) = topics
     return topic.config
 
@@ -62,5 +63,5 @@ def test_ledger_topic_gets_only_the_settings_that_the_cluster_accepts(monkeypatc
 
 
 def test_creating_the_ledger_topic_fails_if_compaction_is_refused(monkeypatch):
-    with pytest.raises(ledger.ReplayError, match="not here"):
+    with pytest.raises(ReplayError, match="not here"):
         created(monkeypatch, {IN_SYNC: OWN}, [CLEANUP])
