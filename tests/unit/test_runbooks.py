@@ -106,7 +106,7 @@ def test_links_of_alerts_and_pages_lead_to_prometheus_copy_by_default(prod):
     assert links - headings - pages.keys() == set()
 
 
-def test_manual_url_changes_the_links_and_replaces_only_prometheus(load):
+def test_manual_url_changes_the_links_and_replaces_only_prometheus_and_the_console(load):
     stack = {"environment": "prod", "images": IMAGES | PRODUCTION_IMAGES}
     before = docker_arguments(load(**stack))
 
