@@ -52,7 +52,7 @@ def encode(out, items, depth):
     if type(items) is not dict and not isinstance(items, $mapping):
         return $refusal(items, "a mapping")
     item_faults = []
-    for place, item in items.items():
+    for place, item in $in_order(items):
         $entry
     return item_faults"""
 _ITEM_FAULTS = "item_faults += $faults\nif len(item_faults) >= $most:\n    return item_faults"
@@ -192,7 +192,8 @@ class Encoder:
         )
         value = self._single(values, _item_faults(Source("$at(place, faults)", at=at_item)))
         entry = Source("part = place\n$key\npart = item\n$value", key=key, value=value)
-        return Source(_MAP, mapping=Mapping, refusal=misfit, entry=_framed(field, entry, Source("entry")))
+        framed = _framed(field, entry, Source("entry"))
+        return Source(_MAP, mapping=Mapping, refusal=misfit, in_order=scalars.map_order(keys), entry=framed)
 
 
 def _member(name: str | Source, encoding: Callable[[Source], Source]) -> Source:

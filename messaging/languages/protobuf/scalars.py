@@ -121,15 +121,34 @@ def key_encoder(field: Any, *, is_json: bool) -> Encode:
     encode_scalar = encoder(field, tag_of(field), omits_zero=False, is_json=is_json)
 
     def encode(out: bytearray, name: Any, depth: int) -> list[Fault] | None:
-        key = name
-        if isinstance(name, str) and field.type != Field.TYPE_STRING:
-            key = int(name) if _WHOLE.fullmatch(name) else {"true": True, "false": False}.get(name, name)
-        if encode_scalar(out, key, depth):
+        if encode_scalar(out, name if field.type == Field.TYPE_STRING else _numeric_key(name), depth):
             expected = _expected(field, is_json=is_json)
             return [lambda path: f"a key of {path} is {shown(name)}, and takes {expected}"]
         return None
 
     return encode
+
+
+def _numeric_key(name: Any) -> Any:
+    if not isinstance(name, str):
+        return name
+    return int(name) if _WHOLE.fullmatch(name) else {"true": True, "false": False}.get(name, name)
+
+
+def map_order(field: Any) -> Callable[[Any], Any]:
+    """Sorts a map's entries as Protobuf's library does, so that equal values have equal bytes."""
+
+    def rank(entry: Any) -> Any:
+        """Texts ascend, but come after those that begin with them. Numbers descend."""
+        return entry[0] + "\U0010ffff" if field.type == Field.TYPE_STRING else -_numeric_key(entry[0])
+
+    def in_order(items: Any) -> Any:
+        try:
+            return sorted(items.items(), key=rank)
+        except TypeError:  # the key's encoder says what is wrong
+            return items.items()
+
+    return in_order
 
 
 def common_cases(field: Any, tag: bytes, *, omits_zero: bool) -> list[Case]:

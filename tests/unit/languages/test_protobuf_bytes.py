@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
-from google.protobuf import message_factory
+from google.protobuf import descriptor_pool, message_factory
 
 from messaging import languages
 from messaging.languages.interface import HEADER, PROTOBUF, WireError
@@ -98,6 +98,21 @@ def test_proto2_has_groups_declared_defaults_unpacked_lists_and_closed_enums():
     assert coder.read(data) == value | {"level": 7, "kind": None}
     with pytest.raises(WireError, match="kind is 4, and takes one of GAS"):
         coder.write({"kind": 4})
+
+
+@pytest.mark.parametrize(
+    ("kind", "keys"),
+    [("string", ["", "a", "ab", "B", "é", "😀"]), ("sint64", [-5, 0, 9, -1]), ("bool", [False, True])],
+)
+def test_a_map_has_the_librarys_order_whichever_it_is_given_in(kind, keys):
+    text = f'syntax = "proto3"; message M {{ map<{kind}, int32> counts = 1; }}'
+    file = languages.of_kind(PROTOBUF).read(text).descriptor.SerializeToString()
+    described = descriptor_pool.DescriptorPool().AddSerializedFile(file).message_types_by_name["M"]
+    expected = message_factory.GetMessageClass(described)(counts=dict.fromkeys(keys, 1))
+
+    for given in (keys, keys[::-1]):
+        data = coder_of(text).write({"counts": dict.fromkeys(given, 1)})
+        assert data[HEADER + 1 :] == expected.SerializeToString(deterministic=True)
 
 
 def test_a_missing_required_field_is_named_in_a_message_with_a_map():
