@@ -316,7 +316,10 @@ def _schemas(registry: RegistryClient, deadline: Deadline) -> TopicSchemas:
 
 def _message(record: Record, schemas: TopicSchemas, most: int, *, is_whole: bool) -> _Shown:
     """Decode a record. Headers never have the registry's wire format; names may repeat."""
-    headers = record.headers[: MAX_WHOLE_HEADERS if is_whole else MAX_HEADERS]
+    most_headers = MAX_WHOLE_HEADERS if is_whole else MAX_HEADERS
+    # A dead letter's own headers come after those of its message.
+    of_failure = [header for header in record.headers[most_headers:] if header[0].startswith("dlq.")]
+    headers = (*record.headers[:most_headers], *of_failure[-MAX_HEADERS:])
     header_text = MAX_HEADER_TEXT
     if is_whole:
         most = MAX_WHOLE_TEXT

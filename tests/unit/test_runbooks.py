@@ -115,7 +115,8 @@ def test_manual_url_changes_the_links_and_replaces_only_prometheus_and_the_conso
     link = runbook_urls(settings)["KafkaBrokerDown"]
     assert link == "https://example.org/kafka/docs/runbooks.html#a-broker-failed"
     assert [name for name, container in docker_arguments(settings).items() if container != before[name]] == [
-        "prometheus"
+        "kafka-ui",
+        "prometheus",
     ]
 
 

@@ -131,6 +131,13 @@ def test_what_is_cut_off_can_be_opened_in_full(client, kafka, path, record):
     assert "THE-END" in client.get(link(page, "Open in full")).text
 
 
+def test_dead_letter_with_many_headers_of_its_own_shows_its_error(client, kafka):
+    own = [(f"own-{index}", b"x") for index in range(80)]
+    fill(kafka, 1, "t.dlq", headers=(*own, ("dlq.error.message", b"out of paper")))
+
+    assert "out of paper" in client.get(QUEUE).text
+
+
 def test_form_is_folded_only_above_the_results_of_a_search(client, kafka):
     fill(kafka, 1)
     folded = [
