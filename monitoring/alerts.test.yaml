@@ -16,7 +16,7 @@ tests:
             exp_annotations:
               summary: kafka-1 does not answer
               action: "`messaging health` says why; `messaging repair` starts a node that was stopped"
-              runbook: docs/runbooks.md#a-broker-failed
+              runbook: docs/runbooks/brokers.md#a-broker-failed
   - name: a broker crashes again and again, another one goes through two rolling restarts
     interval: 1m
     input_series:
@@ -192,12 +192,12 @@ tests:
             exp_annotations:
               summary: New dead letters in busy.dlq.poison
               action: "`messaging dlq show busy` says why consumers could not process them"
-              runbook: docs/runbooks.md#dead-letters
+              runbook: docs/runbooks/consumers.md#dead-letters
           - exp_labels: {severity: warning, topic: dlq.workers}
             exp_annotations:
               summary: New dead letters in dlq.workers
               action: "`messaging topic consume dlq.workers` shows what a share group could not process"
-              runbook: docs/runbooks.md#dead-letters
+              runbook: docs/runbooks/consumers.md#dead-letters
   - name: the producer stops at minute 20; one group crawls, one catches up, one stops at minute 40, and one is at a transaction's end
     interval: 1m
     input_series:
@@ -263,7 +263,7 @@ tests:
             exp_annotations:
               summary: Consumer group stalled has a lag of 13m 0s in t
               action: "`messaging group describe stalled` shows its members. If they run, start more, at most one per partition"
-              runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+              runbook: docs/runbooks/consumers.md#a-consumer-does-not-keep-up
   - name: the lag of a group that reads is the age of its next message, also after retention or a new topic of the same name
     interval: 1m
     input_series:
@@ -314,12 +314,12 @@ tests:
             exp_annotations:
               summary: 'Consumer group a;touch b\x1b\u202e\nc has a lag of 9 messages in t and reads none'
               action: "`messaging group describe GROUP` shows whether its members run, and at which offset they stop"
-              runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+              runbook: docs/runbooks/consumers.md#a-consumer-does-not-keep-up
           - exp_labels: {severity: warning, topic: t, consumergroup: shop.billing-2}
             exp_annotations:
               summary: Consumer group shop.billing-2 has a lag of 9 messages in t and reads none
               action: "`messaging group describe shop.billing-2` shows whether its members run, and at which offset they stop"
-              runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+              runbook: docs/runbooks/consumers.md#a-consumer-does-not-keep-up
   - name: retention deletes a segment at minute 10, and another topic is trimmed to its end
     interval: 15s
     input_series:
@@ -348,12 +348,12 @@ tests:
             exp_annotations:
               summary: Unread messages of consumer group stands have expired in t-0, within the offsets 7 to 4999999
               action: "Lengthen the stream's retention, or more will expire. `messaging health` names all such offsets; a backup may still have the messages"
-              runbook: docs/runbooks.md#unread-messages-have-expired
+              runbook: docs/runbooks/consumers.md#unread-messages-have-expired
           - exp_labels: {severity: warning, topic: t, partition: "0", consumergroup: 'jumps \"'}
             exp_annotations:
               summary: 'Unread messages of consumer group jumps \" have expired in t-0, within the offsets 1000038 to 4999999'
               action: "Lengthen the stream's retention, or more will expire. `messaging health` names all such offsets; a backup may still have the messages"
-              runbook: docs/runbooks.md#unread-messages-have-expired
+              runbook: docs/runbooks/consumers.md#unread-messages-have-expired
   - name: an earlier release has brought back dead letters, and more arrive
     interval: 15s
     input_series:
@@ -402,7 +402,7 @@ tests:
             exp_annotations:
               summary: 12.0 % of the disk is free. A broker without disk space stops
               action: "`messaging health` names the topic and the client that write most. Stop a runaway producer, or enlarge the disk"
-              runbook: docs/runbooks.md#a-disk-is-full
+              runbook: docs/runbooks/disks.md#a-disk-is-full
   - name: a flood fills one disk from minute 40 to 50; others get one large file, fill slowly, or are held level by retention
     interval: 15s
     input_series:
@@ -428,7 +428,7 @@ tests:
             exp_annotations:
               summary: At the present rate, /mnt/kafka runs out of space in 12m 0s
               action: "`messaging health` and the dashboard Streams name the topic and the client that write most. Stop a runaway producer first"
-              runbook: docs/runbooks.md#a-disk-is-full
+              runbook: docs/runbooks/disks.md#a-disk-is-full
   - name: inodes run out and stay so, beside a file system that does not count them
     interval: 15s
     input_series:
@@ -541,7 +541,7 @@ tests:
             exp_annotations:
               summary: The certificate kafka-1-clients expires in 21.0 days
               action: "`pulumi up` renews it. Replace a certificate of your own in its file first"
-              runbook: docs/runbooks.md#a-certificate-expires-or-has-expired
+              runbook: docs/runbooks/access.md#a-certificate-expires-or-has-expired
   - name: a certificate authority comes near its end, and two hosts report it
     interval: 1m
     input_series:
@@ -556,7 +556,7 @@ tests:
             exp_annotations:
               summary: The certificate authority first expires in 90 days
               action: No update renews it. Replace it as the runbook says
-              runbook: docs/runbooks.md#a-certificate-authority-expires
+              runbook: docs/runbooks/access.md#a-certificate-authority-expires
   - name: a certificate has expired
     interval: 1m
     input_series:
@@ -569,7 +569,7 @@ tests:
             exp_annotations:
               summary: The certificate given has expired
               action: "`pulumi up` renews it. Replace a certificate of your own in its file first"
-              runbook: docs/runbooks.md#a-certificate-expires-or-has-expired
+              runbook: docs/runbooks/access.md#a-certificate-expires-or-has-expired
   - name: the backup makes its first point, stands still from minute 20 to 40, and catches up
     interval: 1m
     input_series:
@@ -780,7 +780,7 @@ tests:
             exp_annotations:
               summary: "The topic solo has min.insync.replicas 1: the loss of one broker can lose acknowledged messages"
               action: "`messaging health` says how to raise it without stopping the topic's producers"
-              runbook: docs/runbooks.md#a-topic-cannot-lose-a-broker
+              runbook: docs/runbooks/partitions.md#a-topic-cannot-lose-a-broker
       - eval_time: 14m
         alertname: TopicTooFewReplicas
         exp_alerts:
@@ -788,4 +788,4 @@ tests:
             exp_annotations:
               summary: "The topic solo has replication factor 1: it cannot take safe writes while a broker is down"
               action: "`messaging health` says how to give it a spare replica"
-              runbook: docs/runbooks.md#a-topic-cannot-lose-a-broker
+              runbook: docs/runbooks/partitions.md#a-topic-cannot-lose-a-broker

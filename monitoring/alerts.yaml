@@ -12,7 +12,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           action: "`messaging health` says why; `messaging repair` starts a node that was stopped"
-          runbook: docs/runbooks.md#a-broker-failed
+          runbook: docs/runbooks/brokers.md#a-broker-failed
       - alert: KafkaBrokerRestarts
         # Each start may answer for a moment, so that KafkaBrokerDown never fires. A start by an update
         # changes the node's revision, and does not count. Without the node exporter, every start counts.
@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has restarted {{ $value }} times in 10 minutes"
           action: "`messaging health` says why, and `messaging logs {{ $labels.instance }}` has the error"
-          runbook: docs/runbooks.md#a-broker-is-in-a-crash-loop
+          runbook: docs/runbooks/brokers.md#a-broker-is-in-a-crash-loop
       - alert: KafkaNoActiveController
         # Without one, nobody counts partitions without a leader: this alone speaks then.
         expr: >-
@@ -35,7 +35,7 @@ groups:
         annotations:
           summary: "The cluster has no active controller: topics, settings and partition leaders cannot change"
           action: "`messaging repair` starts the stopped controllers. Do not restart a running broker"
-          runbook: docs/runbooks.md#most-controllers-are-down
+          runbook: docs/runbooks/brokers.md#most-controllers-are-down
       - alert: KafkaOfflinePartitions
         expr: max(kafka_controller_kafkacontroller_value{name="OfflinePartitionsCount"}) > 0
         for: 1m
@@ -43,7 +43,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions are offline: they have no leader, so nobody can write or read them"
           action: "`messaging health` names the brokers that are down; `messaging repair` starts them"
-          runbook: docs/runbooks.md#a-partition-has-no-leader
+          runbook: docs/runbooks/partitions.md#a-partition-has-no-leader
       - alert: KafkaUnderMinIsr
         expr: sum(kafka_server_replicamanager_value{name="UnderMinIsrPartitionCount"}) > 0
         for: 1m
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas: writes with acks=all fail"
           action: "`messaging repair` starts the brokers that are down. Stop no other broker"
-          runbook: docs/runbooks.md#too-few-in-sync-replicas
+          runbook: docs/runbooks/partitions.md#too-few-in-sync-replicas
       - alert: KafkaUnderReplicated
         expr: sum(kafka_server_replicamanager_value{name="UnderReplicatedPartitions"}) > 0
         for: 10m
@@ -59,7 +59,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
           action: "`messaging tool kafka-topics -- --describe --under-replicated-partitions` shows which follower is out of sync"
-          runbook: docs/runbooks.md#partitions-are-under-replicated
+          runbook: docs/runbooks/partitions.md#partitions-are-under-replicated
       - alert: KafkaFencedBroker
         expr: max(kafka_controller_kafkacontroller_value{name="FencedBrokerCount"}) > 0
         for: 10m
@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: "{{ $value }} brokers are fenced: they run, but serve no clients"
           action: "`messaging health` names them; `messaging repair` restarts them if that is safe"
-          runbook: docs/runbooks.md#a-broker-runs-but-is-out-of-the-cluster
+          runbook: docs/runbooks/brokers.md#a-broker-runs-but-is-out-of-the-cluster
       - alert: KafkaUncleanElection
         # After a crash of all brokers, the elections can come before the first scrape, so no increase is seen.
         expr: >-
@@ -78,14 +78,14 @@ groups:
         annotations:
           summary: "A replica that may lack acknowledged messages became leader (unclean election). Kafka also does that by itself after all brokers have crashed"
           action: "Search `messaging logs --since 1h` for 'below high watermark': each such line names a partition that lost messages"
-          runbook: docs/runbooks.md#messages-may-be-lost
+          runbook: docs/runbooks/disks.md#messages-may-be-lost
       - alert: KafkaOfflineLogDirectory
         expr: kafka_log_logmanager_value{name="OfflineLogDirectoryCount"} > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has an offline log directory: it cannot use its disk"
           action: Check the disk of the Docker host before you restart the broker
-          runbook: docs/runbooks.md#a-log-directory-is-offline
+          runbook: docs/runbooks/disks.md#a-log-directory-is-offline
       - alert: KafkaMetadataErrors
         expr: >-
           kafka_controller_kafkacontroller_value{name="MetadataErrorCount"} > 0
@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot apply the cluster's metadata"
           action: "Read `messaging logs {{ $labels.instance }}`. If no other node is at fault, run `messaging restart {{ $labels.instance }}`"
-          runbook: docs/runbooks.md#a-node-cannot-apply-metadata
+          runbook: docs/runbooks/brokers.md#a-node-cannot-apply-metadata
       - alert: KafkaBusy
         expr: min_over_time(kafka_network_requestchannel_value{name="RequestQueueSize"}[5m]) > 0
         for: 5m
@@ -103,7 +103,7 @@ groups:
         annotations:
           summary: "The request queue of {{ $labels.instance }} is never empty: the broker is overloaded"
           action: "`messaging rebalance` spreads partition leaders; else give brokers more CPU"
-          runbook: docs/runbooks.md#a-broker-is-busy
+          runbook: docs/runbooks/brokers.md#a-broker-is-busy
       - alert: KafkaSlowSync
         # Kafka syncs a log and its two indexes for each batch: this is 10 ms for each.
         expr: kafka_log_logflushstats_50thpercentile > 30
@@ -112,7 +112,7 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} needs {{ $value | printf "%.0f" }} ms to sync a batch to its disk, and producers wait for that'
           action: "`messaging self-test` measures the disk. Stop other programs that use it, or move the data to a faster one"
-          runbook: docs/runbooks.md#a-disk-syncs-slowly
+          runbook: docs/runbooks/brokers.md#a-disk-syncs-slowly
       - alert: KafkaMetricsIncomplete
         expr: jmx_scrape_error == 1
         for: 5m
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: "Metrics of {{ $labels.instance }} are incomplete, so alerts that depend on them cannot fire"
           action: "`messaging logs {{ $labels.instance }}` says what its JMX agent could not read"
-          runbook: docs/runbooks.md#monitoring-is-blind
+          runbook: docs/runbooks/services.md#monitoring-is-blind
 
   - name: canary
     rules:
@@ -130,14 +130,14 @@ groups:
         annotations:
           summary: "No probe has come back through partition {{ $labels.partition }} of the canary for {{ $value | humanizeDuration }}"
           action: "`messaging health` names the broker at fault; the canary's log has Kafka's error"
-          runbook: docs/runbooks.md#the-canary-fails
+          runbook: docs/runbooks/services.md#the-canary-fails
       - alert: CanaryLostProbes
         expr: sum by (partition) (increase(messaging_canary_lost_total[10m])) > 0
         labels: {severity: critical}
         annotations:
           summary: "Kafka acknowledged probes in partition {{ $labels.partition }} of the canary, and no longer has them"
           action: Other topics on its brokers may have lost acknowledged messages, too
-          runbook: docs/runbooks.md#messages-may-be-lost
+          runbook: docs/runbooks/disks.md#messages-may-be-lost
       - alert: CanaryIdle
         expr: messaging_canary_partitions == 0 or messaging_canary_denied == 1
         for: 10m
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: The canary cannot find or may not use its topic, so it probes no broker
           action: "Its log says why; `pulumi up --refresh` restores the topic and its rights"
-          runbook: docs/runbooks.md#the-canary-fails
+          runbook: docs/runbooks/services.md#the-canary-fails
 
   # Only production has this group. The canary measures every topic, whoever made it. A reassignment only adds
   # to a partition's replicas until it ends. The last value counts for a while, because the canary may restart.
@@ -158,7 +158,7 @@ groups:
         annotations:
           summary: "The topic {{ $labels.topic }} has min.insync.replicas {{ $value }}: the loss of one broker can lose acknowledged messages"
           action: "`messaging health` says how to raise it without stopping the topic's producers"
-          runbook: docs/runbooks.md#a-topic-cannot-lose-a-broker
+          runbook: docs/runbooks/partitions.md#a-topic-cannot-lose-a-broker
       - alert: TopicTooFewReplicas
         expr: >-
           max by (topic) (last_over_time(messaging_canary_topic_replicas[3m])) < 3
@@ -169,7 +169,7 @@ groups:
         annotations:
           summary: "The topic {{ $labels.topic }} has replication factor {{ $value }}: it cannot take safe writes while a broker is down"
           action: "`messaging health` says how to give it a spare replica"
-          runbook: docs/runbooks.md#a-topic-cannot-lose-a-broker
+          runbook: docs/runbooks/partitions.md#a-topic-cannot-lose-a-broker
 
   # A look back over days reads every sample on the way, so it gets a series with few. A sample counts for 5 minutes.
   - name: sparse
@@ -243,7 +243,7 @@ groups:
         annotations:
           summary: 'Consumer group {{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }} has a lag of {{ $value }} messages in {{ $labels.topic }} and reads none'
           action: '`messaging group describe {{ reReplaceAll "(?s)^-.*|.*[^[:word:].:@/-].*" "GROUP" $labels.consumergroup }}` shows whether its members run, and at which offset they stop'
-          runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+          runbook: docs/runbooks/consumers.md#a-consumer-does-not-keep-up
       - alert: ConsumerBehind
         expr: group:lag:seconds > scalar(limit:lag_seconds)
         for: 10m
@@ -251,7 +251,7 @@ groups:
         annotations:
           summary: 'Consumer group {{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }} has a lag of {{ $value | humanizeDuration }} in {{ $labels.topic }}'
           action: '`messaging group describe {{ reReplaceAll "(?s)^-.*|.*[^[:word:].:@/-].*" "GROUP" $labels.consumergroup }}` shows its members. If they run, start more, at most one per partition'
-          runbook: docs/runbooks.md#a-consumer-does-not-keep-up
+          runbook: docs/runbooks/consumers.md#a-consumer-does-not-keep-up
       - record: group:expired_offset:first
         # A group stands before the start of a log, or did so a moment ago: a running consumer jumps ahead between two
         # scrapes. Then its message must have been 5 minutes old, so that a trim does not blame a group that keeps up.
@@ -282,7 +282,7 @@ groups:
             {{ range printf "max_over_time(group:expired_offset:last{consumergroup=%q,topic=%q,partition=%q}[1h])"
             $labels.consumergroup $labels.topic $labels.partition | query }}{{ printf "%.0f" .Value }}{{ end }}
           action: "Lengthen the stream's retention, or more will expire. `messaging health` names all such offsets; a backup may still have the messages"
-          runbook: docs/runbooks.md#unread-messages-have-expired
+          runbook: docs/runbooks/consumers.md#unread-messages-have-expired
       - alert: LagUnknown
         expr: >-
           kafka_consumergroup_members
@@ -293,7 +293,7 @@ groups:
         annotations:
           summary: 'The lag of consumer group {{ printf "%q" $labels.consumergroup | reReplaceAll "^.|.$" "" }} is unknown'
           action: '`messaging group describe {{ reReplaceAll "(?s)^-.*|.*[^[:word:].:@/-].*" "GROUP" $labels.consumergroup }}` asks the group''s coordinator'
-          runbook: docs/runbooks.md#monitoring-is-blind
+          runbook: docs/runbooks/services.md#monitoring-is-blind
       - alert: DeadLetters
         # A stream's queue, or the dead letter topic of a share group.
         expr: sum by (topic) (delta(kafka_topic_partition_current_offset{topic=~".+[.]dlq([.].+)?|dlq[.].+"}[10m])) > 0
@@ -301,7 +301,7 @@ groups:
         annotations:
           summary: "New dead letters in {{ $labels.topic }}"
           action: '{{ if match "[.]dlq([.]|$)" $labels.topic }}`messaging dlq show {{ reReplaceAll "[.]dlq([.][^.]+)?$" "" $labels.topic }}` says why consumers could not process them{{ else }}`messaging topic consume {{ $labels.topic }}` shows what a share group could not process{{ end }}'
-          runbook: docs/runbooks.md#dead-letters
+          runbook: docs/runbooks/consumers.md#dead-letters
 
   - name: backup
     rules:
@@ -318,7 +318,7 @@ groups:
         annotations:
           summary: "The backup is behind: a restore would lack the newest messages"
           action: "`messaging health` says how far it has got, and why"
-          runbook: docs/runbooks.md#the-backup-is-behind
+          runbook: docs/runbooks/backup.md#the-backup-is-behind
       - alert: BackupSchemasBehind
         # Compared with the last point, so that it is silent when the whole backup is behind.
         expr: >-
@@ -329,28 +329,28 @@ groups:
         annotations:
           summary: The backup saves messages, but cannot read the schemas
           action: "`messaging health` says why the Schema Registry does not answer it"
-          runbook: docs/runbooks.md#the-backup-is-behind
+          runbook: docs/runbooks/backup.md#the-backup-is-behind
       - alert: BackupGap
         expr: messaging_backup_gaps > 0
         labels: {severity: warning}
         annotations:
           summary: "The backup has a gap: its newest restore point lacks messages that Kafka lost or deleted"
           action: "`messaging backup status` names the partitions and offsets, and an earlier point that has them"
-          runbook: docs/runbooks.md#the-backup-has-a-gap
+          runbook: docs/runbooks/backup.md#the-backup-has-a-gap
       - alert: BackupDamaged
         expr: messaging_backup_damaged > 0
         labels: {severity: critical}
         annotations:
           summary: "The backup is damaged: a restore may fail"
           action: "`messaging backup verify --deep` names the missing and changed objects"
-          runbook: docs/runbooks.md#the-backup-is-damaged
+          runbook: docs/runbooks/backup.md#the-backup-is-damaged
       - alert: BackupStoppedAtDamage
         expr: messaging_backup_damaged_partitions > 0
         labels: {severity: critical}
         annotations:
           summary: A batch is damaged on a broker, so the backup saves no later message of its partition
           action: "`messaging health` names the partition, the offset and the broker. Rebuild that replica"
-          runbook: docs/runbooks.md#a-batch-is-damaged
+          runbook: docs/runbooks/disks.md#a-batch-is-damaged
       - alert: SiteRetired
         # The last value of a day: it still counts while the service is down.
         expr: last_over_time(messaging_backup_retired[1d]) > 0
@@ -358,7 +358,7 @@ groups:
         annotations:
           summary: "The old site is back: a recovery has replaced it, and the new site lacks what it accepts"
           action: Keep applications away from the old hosts, shut these off, and get the messages that only they have
-          runbook: docs/runbooks.md#the-old-site-is-back
+          runbook: docs/runbooks/disks.md#the-old-site-is-back
 
   - name: bridge
     rules:
@@ -369,28 +369,28 @@ groups:
         annotations:
           summary: "The bridge takes no messages from devices: they wait in the MQTT broker, as far as it keeps them"
           action: "`messaging health` says why"
-          runbook: docs/runbooks.md#the-bridge-is-disconnected-or-behind
+          runbook: docs/runbooks/devices.md#the-bridge-is-disconnected-or-behind
       - alert: BridgeBehind
         expr: messaging_bridge_behind_seconds > 300
         labels: {severity: critical}
         annotations:
           summary: "The bridge has been behind for 5 minutes: the MQTT broker's queue grows"
           action: "`messaging health` names the stream that waits, and what it waits for"
-          runbook: docs/runbooks.md#the-bridge-is-disconnected-or-behind
+          runbook: docs/runbooks/devices.md#the-bridge-is-disconnected-or-behind
       - alert: BridgePossibleLoss
         expr: time() - (messaging_bridge_last_loss_timestamp_seconds > 0) < 3600
         labels: {severity: critical}
         annotations:
           summary: "The MQTT broker may have lost messages that it had acknowledged to devices: {{ $labels.cause }}"
           action: "`messaging health` says what happened, and when"
-          runbook: docs/runbooks.md#messages-of-devices-may-be-lost
+          runbook: docs/runbooks/devices.md#messages-of-devices-may-be-lost
       - alert: BridgeShortSession
         expr: messaging_bridge_session_granted_seconds < messaging_bridge_session_asked_seconds
         labels: {severity: warning}
         annotations:
           summary: "The MQTT broker deletes the bridge's queue after an outage of {{ $value | humanizeDuration }}"
           action: Raise the broker's limit for the session expiry, or accept it with messaging:mqtt.sessionExpiry
-          runbook: docs/runbooks.md#the-session-expires-too-early
+          runbook: docs/runbooks/devices.md#the-session-expires-too-early
 
   - name: mqtt
     rules:
@@ -401,7 +401,7 @@ groups:
         annotations:
           summary: "The MQTT broker {{ $labels.instance }} does not answer: devices may be unable to connect"
           action: "`messaging health` says why; `messaging repair` starts a container that was stopped"
-          runbook: docs/runbooks.md#the-mqtt-broker-is-down
+          runbook: docs/runbooks/devices.md#the-mqtt-broker-is-down
       - alert: MqttBrokerBlocksDevices
         expr: >-
           label_replace(rabbitmq_alarms_memory_used_watermark == 1, "resource", "memory", "", "")
@@ -411,7 +411,7 @@ groups:
         annotations:
           summary: "The MQTT broker has a {{ $labels.resource }} alarm, and takes no messages from devices"
           action: "Free disk space or raise messaging:mqtt.memory; `messaging health` says how many messages wait for the bridge"
-          runbook: docs/runbooks.md#the-mqtt-broker-blocks-devices
+          runbook: docs/runbooks/devices.md#the-mqtt-broker-blocks-devices
       - alert: MqttBrokerDropsMessages
         # The bridge's queue takes every topic, so a message is unroutable only if that queue is gone.
         expr: >-
@@ -421,7 +421,7 @@ groups:
         annotations:
           summary: "The MQTT broker drops messages of devices: the bridge's queue is missing"
           action: "Restart the container {{ $labels.instance }}: it creates the queue when it starts"
-          runbook: docs/runbooks.md#messages-of-devices-may-be-lost
+          runbook: docs/runbooks/devices.md#messages-of-devices-may-be-lost
 
   - name: around
     rules:
@@ -432,7 +432,7 @@ groups:
         annotations:
           summary: No Schema Registry answers, so clients that start now cannot read or write
           action: "`messaging health` says why; `messaging repair` starts a registry that is stopped or hangs"
-          runbook: docs/runbooks.md#the-schema-registry-is-down
+          runbook: docs/runbooks/services.md#the-schema-registry-is-down
       - alert: LoadBalancerServerDown
         # A broker is a server of several backends, and each host has a load balancer.
         expr: max by (server) (haproxy_server_status{state="DOWN"}) == 1
@@ -441,7 +441,7 @@ groups:
         annotations:
           summary: "The load balancer has marked {{ $labels.server }} as down"
           action: "`messaging health` says whether that container runs and answers"
-          runbook: docs/runbooks.md#the-load-balancer-marks-a-server-as-down
+          runbook: docs/runbooks/brokers.md#the-load-balancer-marks-a-server-as-down
       - alert: DiskNearlyFull
         # Every container has a file of Docker's disk under this name.
         expr: >-
@@ -452,7 +452,7 @@ groups:
         annotations:
           summary: '{{ printf "%.1f" $value }} % of the disk is free. A broker without disk space stops'
           action: "`messaging health` names the topic and the client that write most. Stop a runaway producer, or enlarge the disk"
-          runbook: docs/runbooks.md#a-disk-is-full
+          runbook: docs/runbooks/disks.md#a-disk-is-full
       - alert: DiskNearlyOutOfInodes
         expr: 100 * node_filesystem_files_free{mountpoint="/etc/hosts"} / node_filesystem_files{mountpoint="/etc/hosts"} < 5
         for: 5m
@@ -460,7 +460,7 @@ groups:
         annotations:
           summary: '{{ printf "%.1f" $value }} % of the disk''s inodes are free. A broker that cannot create files stops'
           action: Find the folder with the most files on that host (`du --inodes`), and delete what is not Kafka's
-          runbook: docs/runbooks.md#a-disk-is-full
+          runbook: docs/runbooks/disks.md#a-disk-is-full
       - record: resource:node_filesystem_free
         expr: >-
           label_replace(node_filesystem_avail_bytes{mountpoint="/etc/hosts"}, "resource", "space", "", "")
@@ -476,7 +476,7 @@ groups:
         annotations:
           summary: 'At the present rate, {{ or $labels.folder "Docker''s disk" }} runs out of {{ $labels.resource }} in {{ $value | humanizeDuration }}'
           action: "`messaging health` and the dashboard Streams name the topic and the client that write most. Stop a runaway producer first"
-          runbook: docs/runbooks.md#a-disk-is-full
+          runbook: docs/runbooks/disks.md#a-disk-is-full
       - alert: ProducersHeldBack
         # The guard's quotas stay while it is down, and so does its last value.
         expr: last_over_time(messaging_disk_guard_holds[1d]) == 1 and up{job="disk-guard"}
@@ -484,7 +484,7 @@ groups:
         annotations:
           summary: "A broker's disk is nearly full, so the disk guard holds all producers back"
           action: "`messaging health` names the disk and what fills it. Stop that producer, then free space: the others go on by themselves"
-          runbook: docs/runbooks.md#a-disk-is-full
+          runbook: docs/runbooks/disks.md#a-disk-is-full
       - alert: DiskGuardFails
         # It cannot work without a controller, which is news only if a disk is low. If it is down itself,
         # MonitoringBlind fires.
@@ -500,7 +500,7 @@ groups:
         annotations:
           summary: "The disk guard has not checked the disks for 5 minutes: it neither holds producers back nor releases them"
           action: "`messaging health` says why; the guard's log has Kafka's error"
-          runbook: docs/runbooks.md#a-disk-is-full
+          runbook: docs/runbooks/disks.md#a-disk-is-full
       - record: instance:node_clock_ahead:seconds
         # Of Prometheus' clock. A Kafka node's time is that of its last metadata record plus that record's age.
         expr: >-
@@ -517,21 +517,21 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} differs from the others by {{ $value | humanizeDuration }}: a broker with a wrong clock deletes or refuses messages"
           action: "`messaging health` names the host. Stop its broker if the clock is ahead, and then set the clock"
-          runbook: docs/runbooks.md#a-clock-is-wrong
+          runbook: docs/runbooks/brokers.md#a-clock-is-wrong
       - alert: CertificateEnds
         expr: (messaging_certificate_end_seconds - time()) / 86400 < 21
         labels: {severity: warning}
         annotations:
           summary: 'The certificate {{ $labels.holder }} {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.1f" $value }} days{{ end }}'
           action: "`pulumi up` renews it. Replace a certificate of your own in its file first"
-          runbook: docs/runbooks.md#a-certificate-expires-or-has-expired
+          runbook: docs/runbooks/access.md#a-certificate-expires-or-has-expired
       - alert: CertificateAuthorityEnds
         expr: (min by (authority) (messaging_certificate_authority_end_seconds) - time()) / 86400 < 90
         labels: {severity: warning}
         annotations:
           summary: 'The certificate authority {{ $labels.authority }} {{ if lt $value 0.0 }}has expired{{ else }}expires in {{ printf "%.0f" $value }} days{{ end }}'
           action: No update renews it. Replace it as the runbook says
-          runbook: docs/runbooks.md#a-certificate-authority-expires
+          runbook: docs/runbooks/access.md#a-certificate-authority-expires
       - alert: MonitoringBlind
         expr: up{job!~"kafka|mqtt"} == 0 or console_cluster_up == 0
         for: 5m
@@ -539,7 +539,7 @@ groups:
         annotations:
           summary: "No metrics from {{ $labels.instance }}: alerts that depend on them cannot fire"
           action: "`messaging health` says whether that container runs"
-          runbook: docs/runbooks.md#monitoring-is-blind
+          runbook: docs/runbooks/services.md#monitoring-is-blind
       - alert: Watchdog
         # A dead man's switch counts calls, whatever their labels: a retired site would hide the new one's death.
         expr: vector(1) unless on () last_over_time(messaging_backup_retired[1d]) > 0
@@ -547,4 +547,4 @@ groups:
         annotations:
           summary: Always fires. If it stops, monitoring itself has failed
           action: Nothing to do
-          runbook: docs/runbooks.md#monitoring-is-blind
+          runbook: docs/runbooks/services.md#monitoring-is-blind

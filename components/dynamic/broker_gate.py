@@ -251,8 +251,9 @@ def _report_new_release(old: str, new: str) -> None:
     after = kafka_release(new)
     if older(before, after):
         notify(
-            f"upgrading Kafka {before} -> {after}, one node after another: see docs/runbooks.md#upgrade. To "
-            f"stay on {before}, set messaging:images.kafka (with KafkaPlatform: images.kafka) to {old}"
+            f"upgrading Kafka {before} -> {after}, one node after another: see "
+            f"docs/runbooks/changes.md#upgrade. To stay on {before}, set messaging:images.kafka "
+            f"(with KafkaPlatform: images.kafka) to {old}"
         )
 
 

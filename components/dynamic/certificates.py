@@ -29,7 +29,7 @@ class AuthorityProvider(EmptyProvider):
         """Report no change, but warn from a year before the authority expires."""
         if olds.get("certificate") and (left := certificates.days_left(olds["certificate"])) < _LAST_YEAR:
             warning = f"the certificate authority {self.resource_id(olds)} expires in {left} days"
-            notify(f"{warning}. See docs/runbooks.md#a-certificate-authority-expires")
+            notify(f"{warning}. See docs/runbooks/access.md#a-certificate-authority-expires")
         return False
 
     def apply(self, _olds: dict[str, Any], news: dict[str, Any]) -> dict[str, Any]:

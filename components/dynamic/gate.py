@@ -140,7 +140,7 @@ def wait_until_complete(
                 "\nThen run `pulumi up` again. A host that is only slow needs a longer ",
                 stack_key("cluster.readyTimeout"),
                 ". If data is lost for good, `messaging repair` lists it, and continues with --accept-loss: "
-                "docs/runbooks.md#a-partition-has-no-leader",
+                "docs/runbooks/partitions.md#a-partition-has-no-leader",
             )
         )
     for problem in (*problems.temporary, *problems.permanent):

@@ -189,7 +189,7 @@ def _more_replicas(present: Mapping[str, Size], recorded: RecordedSizes) -> Iter
             f"topic {first} has {before} replicas and would have {after}{alike}, but an update "
             f"moves no data. Put {before} back. Once {after} brokers run, `messaging "
             f"rebalance --copies {after} --execute` raises all topics. Then run `pulumi "
-            "refresh`, and declare that number for all streams: see docs/runbooks.md#more-replicas"
+            "refresh`, and declare that number for all streams: see docs/runbooks/changes.md#more-replicas"
         )
 
 

@@ -289,8 +289,8 @@ def _names(wanted: Claim, held: Claim | None, facts: HostFacts) -> Iterator[str]
         listed = ", ".join(f"{kind} {name}" for kind, name in ours)
         yield phrase(
             f"{listed} already exist, but this stack's state does not know them. If the state was lost, "
-            "docs/runbooks.md#the-state-was-lost says how to keep the data. If another checkout created "
-            "them, choose other names for this stack: `pulumi config set ",
+            "docs/runbooks/state.md#the-state-was-lost says how to keep the data. If another checkout "
+            "created them, choose other names for this stack: `pulumi config set ",
             stack_key("instance"),
             f" NAME`. If nobody needs them, remove them: `messaging reclaim --stack {stack}{data}",
         )

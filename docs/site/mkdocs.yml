@@ -69,7 +69,18 @@ nav:
       - Upgrading: docs/upgrading.md
   - On call:
       - Troubleshooting: docs/troubleshooting.md
-      - Runbooks: docs/runbooks.md
+      - Runbooks:
+          - Overview: docs/runbooks.md
+          - Brokers, controllers and hosts: docs/runbooks/brokers.md
+          - Partitions and replication: docs/runbooks/partitions.md
+          - Disks and lost data: docs/runbooks/disks.md
+          - Producers and consumers: docs/runbooks/consumers.md
+          - Connections, authentication and authorization: docs/runbooks/access.md
+          - Devices and the MQTT bridge: docs/runbooks/devices.md
+          - Backup: docs/runbooks/backup.md
+          - Services and monitoring: docs/runbooks/services.md
+          - Pulumi's state: docs/runbooks/state.md
+          - Changes: docs/runbooks/changes.md
       - Restore and disaster recovery: docs/restore.md
   - Reference:
       - Overview: docs/reference/README.md

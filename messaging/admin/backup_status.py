@@ -10,7 +10,7 @@ from messaging.security.http import session
 
 PORT, PATH = 8080, "/status"
 """Where the service answers, inside its Docker network."""
-OLD_SITE_RUNBOOK = "docs/runbooks.md#the-old-site-is-back"
+OLD_SITE_RUNBOOK = "docs/runbooks/disks.md#the-old-site-is-back"
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

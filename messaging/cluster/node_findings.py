@@ -12,7 +12,7 @@ from messaging.texts.phrases import phrase, stack_key
 
 _KILLED = 137
 MOUNT_ADVICE = (
-    "Mount its disk, and do not create the folder; for a lost disk, see docs/runbooks.md#a-disk-is-lost"
+    "Mount its disk, and do not create the folder; for a lost disk, see docs/runbooks/disks.md#a-disk-is-lost"
 )
 
 
@@ -84,7 +84,7 @@ def judge_container(name: str, container: NodeContainer, repair: str) -> Finding
     if container.lacking_room:
         advice = (
             "Free space on the disk of its volume, or enlarge that disk, and Kafka starts by itself; "
-            "delete no file of Kafka's: see docs/runbooks.md#a-disk-is-full"
+            "delete no file of Kafka's: see docs/runbooks/disks.md#a-disk-is-full"
         )
         cause = f"{name} is out of disk space: {container.lacking_room}"
         return finding(kind="out-of-disk", cause=cause, advice=advice, cure="")  # no repair makes room

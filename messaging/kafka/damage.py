@@ -15,7 +15,7 @@ from messaging.kafka import batches
 from messaging.kafka.batch_header import CHECKED_FROM, MAGIC, SIZE, START, UNCOUNTED, checksum_of, end_of
 from messaging.kafka.model import PartitionId
 
-RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
+RUNBOOK = "docs/runbooks/disks.md#a-batch-is-damaged"
 CHECKSUM = "Kafka's checksum (CRC-32C) does not match"
 ORDER = "a batch's offsets are out of order"
 COMPRESSION = "a batch cannot be decompressed"

@@ -9,7 +9,7 @@ from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
-RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
+RUNBOOK = "docs/runbooks/disks.md#a-batch-is-damaged"
 _END_SECONDS = 2.0
 _CODES = (
     KafkaError._BAD_MSG,  # noqa: SLF001 - a wrong checksum; librdkafka's own codes begin like this

@@ -200,7 +200,7 @@ class StackContainers:
                 f"{', '.join(names)} are not in this checkout's state. If another checkout created "
                 "them, run the command there, and choose other names here: `pulumi config set "
                 f"messaging:instance NAME --stack {stack}`. If their state was lost, see "
-                f"docs/runbooks.md#the-state-was-lost. To stop them: `docker stop {' '.join(names)}`"
+                f"docs/runbooks/state.md#the-state-was-lost. To stop them: `docker stop {' '.join(names)}`"
             )
         self._is_confirmed = True
 

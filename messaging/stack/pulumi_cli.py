@@ -41,7 +41,7 @@ class PulumiError(CommandError):
         command = " ".join(word for word in arguments[:2] if not word.startswith("-"))
         self.code = code
         if _BEING_SAVED in text:
-            text = f"{text.rstrip()}\nSee docs/runbooks.md#failed-to-load-checkpoint"
+            text = f"{text.rstrip()}\nSee docs/runbooks/state.md#failed-to-load-checkpoint"
         super().__init__(f"`pulumi {command}` ended with code {code}{text and ':'}\n{public(text)}".rstrip())
 
 

@@ -21,7 +21,7 @@ _HARMLESS = frozenset(
 )
 _HARMS = {
     (tokens.VOLUME, tokens.DATA_FOLDER, tokens.KEPT_VOLUMES): (
-        "that would delete the data. For a lost volume, see docs/runbooks.md#a-volume-is-lost"
+        "that would delete the data. For a lost volume, see docs/runbooks/disks.md#a-volume-is-lost"
     ),
     (tokens.TOPIC, f"{tokens.DYNAMIC_PREFIX}CanaryTopic", f"{tokens.DYNAMIC_PREFIX}ExistingCanaryTopic"): (
         "a topic cannot be replaced without losing its messages"

@@ -11,10 +11,10 @@ if TYPE_CHECKING:
     from tests.support.harness import Run, Workspace
 
 
-def blocks(heading: str) -> list[str]:
+def blocks(page: str, heading: str) -> list[str]:
     """Returns the shell blocks of a section of the runbooks, in order."""
-    page = (harness.ROOT / "docs" / "runbooks.md").read_text()
-    section = page.partition(f"# {heading}\n")[2].partition("\n#")[0]
+    text = (harness.ROOT / "docs" / "runbooks" / page).read_text()
+    section = text.partition(f"# {heading}\n")[2].partition("\n#")[0]
     return [textwrap.dedent(block) for block in re.findall(r"(?s)```sh\n(.+?) *```", section)]
 
 

@@ -69,7 +69,10 @@ def test_each_alert_has_a_runbook_in_the_common_form_that_names_it(alerts):
 
 
 def test_each_section_of_the_runbooks_has_the_common_form_or_is_a_single_line():
-    runbooks = {anchor: text for anchor, text in sections("docs/runbooks.md").items() if "\n" in text.strip()}
+    pages = (ROOT / "docs" / "runbooks").glob("*.md")
+    runbooks = {
+        anchor: text for page in pages for anchor, text in sections(page).items() if "\n" in text.strip()
+    }
 
     assert runbooks
     assert [anchor for anchor, text in runbooks.items() if not FORM.fullmatch(text)] == []
@@ -113,7 +116,7 @@ def test_manual_url_changes_the_links_and_replaces_only_prometheus_and_the_conso
     settings = load(**stack, monitoring={"manualUrl": "https://example.org/kafka/"})
 
     link = runbook_urls(settings)["KafkaBrokerDown"]
-    assert link == "https://example.org/kafka/docs/runbooks.html#a-broker-failed"
+    assert link == "https://example.org/kafka/docs/runbooks/brokers.html#a-broker-failed"
     assert [name for name, container in docker_arguments(settings).items() if container != before[name]] == [
         "kafka-ui",
         "prometheus",

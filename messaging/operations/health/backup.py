@@ -20,7 +20,7 @@ from messaging.stack import Stack
 from messaging.stack.state import DockerObject
 from messaging.texts.text import short_list
 
-_DAMAGED_BATCH_RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
+_DAMAGED_BATCH_RUNBOOK = "docs/runbooks/disks.md#a-batch-is-damaged"
 
 
 def ask(stack: Stack, container: DockerObject) -> BackupStatus:

@@ -124,5 +124,5 @@ def _possible_losses(status: Mapping[str, Any]) -> Iterator[Finding]:
                 cause=f"messages of devices may be lost: {event} (noticed {noticed})",
                 status=Severity.DEGRADED if age < _LOSS_SECONDS else Severity.HEALTHY,
                 advice="Only the devices can send them again: "
-                "see docs/runbooks.md#messages-of-devices-may-be-lost",
+                "see docs/runbooks/devices.md#messages-of-devices-may-be-lost",
             )

@@ -15,7 +15,7 @@ TOLERATED_SECONDS = 30
 """A preview refuses hosts whose clocks differ by more."""
 _REFUSING_SECONDS = 3600
 """Beyond it, a broker refuses new certificates, and messages as coming from the future."""
-_RUNBOOK = "docs/runbooks.md#a-clock-is-wrong"
+_RUNBOOK = "docs/runbooks/brokers.md#a-clock-is-wrong"
 _SET = f"`timedatectl set-ntp true` there sets it; see {_RUNBOOK}"
 
 Bounds = tuple[float, float]

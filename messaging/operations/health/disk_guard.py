@@ -33,7 +33,7 @@ _LARGEST_WRITER = (
 )
 _WRITING_SECONDS = 3600
 """How long before the topic's growth was measured a client's writes count."""
-_RUNBOOK = "docs/runbooks.md#a-disk-is-full"
+_RUNBOOK = "docs/runbooks/disks.md#a-disk-is-full"
 _finding = partial(Finding, subject="disk guard")
 
 

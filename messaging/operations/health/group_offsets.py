@@ -10,7 +10,7 @@ from messaging.operations.health.answers import Answers, ExpiredOffsets
 from messaging.texts.text import shell_word, short_list, visible
 
 MANUAL = "docs/reference/clients.md#a-group-beyond-the-end-of-a-log"
-EXPIRED_RUNBOOK = "docs/runbooks.md#unread-messages-have-expired"
+EXPIRED_RUNBOOK = "docs/runbooks/consumers.md#unread-messages-have-expired"
 
 
 def judge(answers: Answers) -> Iterator[Finding]:

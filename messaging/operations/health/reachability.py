@@ -17,7 +17,7 @@ NO_CLIENTS = "no-clients"
 CANNOT_FOLLOW = "cannot-follow"
 DEMOTED = "demoted"
 UNREACHED = frozenset({NO_FOLLOWERS, NO_CLIENTS})
-_RUNBOOK = "docs/runbooks.md#followers-or-applications-cannot-reach-a-broker"
+_RUNBOOK = "docs/runbooks/brokers.md#followers-or-applications-cannot-reach-a-broker"
 _OPEN = f"Open that port in the firewalls on the way: see {_RUNBOOK}"
 _SILENT_HERE = frozenset({"unknown", "unreachable"})
 """The findings of a broker whose port for applications is closed, if the diagnosis uses that port, too."""

@@ -17,9 +17,9 @@ DAMAGED_FILE = "damaged-file"
 DAMAGED_INDEX = "damaged-index"
 HELD_LOG = "held-log"
 REBUILD_UNFINISHED = "rebuild-unfinished"
-HELD_RUNBOOK = "docs/runbooks.md#a-node-waits-for-a-repair"
-FILES_RUNBOOK = "docs/runbooks.md#a-checkpoint-or-index-file-is-damaged"
-BATCH_RUNBOOK = "docs/runbooks.md#a-batch-is-damaged"
+HELD_RUNBOOK = "docs/runbooks/disks.md#a-node-waits-for-a-repair"
+FILES_RUNBOOK = "docs/runbooks/disks.md#a-checkpoint-or-index-file-is-damaged"
+BATCH_RUNBOOK = "docs/runbooks/disks.md#a-batch-is-damaged"
 _FROM_DAMAGE = frozenset({"crashed", "starting", "stopped"})
 _COME_FIRST = frozenset({"out-of-disk", "no-disk", "paused"})
 
@@ -136,5 +136,5 @@ def _of_strays(answers: Answers, view: View | None) -> Iterator[Finding]:
                 status=Severity.DEGRADED if is_needed else Severity.HEALTHY,
                 cause=f"folders named -stray on {name} hold {formats.size(sum(strays.values()))} of messages "
                 f"that Kafka does not serve: {short_list(list(strays))}",
-                advice="Copy them before it restarts: see docs/runbooks.md#stray-folders-hold-messages",
+                advice="Copy them before it restarts: see docs/runbooks/disks.md#stray-folders-hold-messages",
             )

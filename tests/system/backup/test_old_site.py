@@ -65,7 +65,7 @@ def test_the_runbook_appends_the_later_messages_and_ends_the_finding(site):
         "stack=prod": own,
         "orders": STREAM,
     }
-    for line in printed("runbooks.md", "The old site is back")[:-1]:
+    for line in printed("runbooks/disks.md", "The old site is back")[:-1]:
         if "OLD-HOST" in line:
             continue  # only after a power failure
         command = line

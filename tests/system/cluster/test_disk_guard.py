@@ -82,7 +82,7 @@ def wait_for_writes(flood, mib, what):
 
 def follow_runbook(site, word, **values):
     """Runs the runbook's command that has this word."""
-    runbook = (harness.ROOT / "docs" / "runbooks.md").read_text().split("### A disk is full\n")[1]
+    runbook = (harness.ROOT / "docs/runbooks/disks.md").read_text().split("## A disk is full\n")[1]
     line = next(line for line in runbook.splitlines() if word in line)
     line = line.replace("--stack prod", "--stack dev --yes")
     return site.workspace.shell(re.sub("|".join(values), lambda name: values[name[0]], line))

@@ -82,7 +82,7 @@ def test_the_runbook_restores_messages_schemas_and_offsets_from_stray_folders(pl
     write(platform, range(100, 160))
     before = contents(platform)
     lose_metadata(platform)
-    check, *steps = runbooks.blocks("Stray folders hold messages")
+    check, *steps = runbooks.blocks("disks.md", "Stray folders hold messages")
 
     assert f"{TOPIC}-0." in follow(platform, check).out
     for step in steps:

@@ -118,7 +118,7 @@ def test_a_state_moves_a_colleague_joins_and_a_killed_run_is_repaired(backend, f
             assert second.environment.get("PGPASSWORD", "no password") not in refused.text
     assert killed_run.unfinished(second.pulumi("stack", "export").json()["deployment"])
 
-    # The page sends the colleague to docs/runbooks.md#continue-after-a-killed-run.
+    # The page sends the colleague to docs/runbooks/state.md#continue-after-a-killed-run.
     second.pulumi("cancel", "--yes")
     assert "messaging repair" in second.up(timeout=600, check=False).text
     assert "which a killed run left, to the state" in messaging(second, "repair", timeout=600).text

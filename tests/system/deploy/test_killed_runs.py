@@ -38,7 +38,7 @@ def kill_up(workspace, has_begun, has_ended=None):
 
 
 def repair(workspace):
-    """Runs `messaging repair`, as docs/runbooks.md advises, and returns its output."""
+    """Runs `messaging repair`, as docs/runbooks/state.md advises, and returns its output."""
     return workspace.command("messaging", "repair", timeout=600).text
 
 

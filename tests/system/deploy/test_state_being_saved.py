@@ -14,7 +14,7 @@ from messaging.stack import pulumi_cli
 from messaging.stack.state import LockedError, refuse_locked
 from tests.support import harness
 
-SECTION = "docs/runbooks.md#failed-to-load-checkpoint"
+SECTION = "docs/runbooks/state.md#failed-to-load-checkpoint"
 
 
 @pytest.fixture
@@ -97,7 +97,7 @@ def test_the_manual_brings_the_state_back_for_a_plain_pulumi(project):
     attributes_file(project.root).write_bytes(b"")
     assert "failed to load checkpoint" in project.command(*export, check=False).err
 
-    project.shell(re.search(r"find \.pulumi .*", (harness.ROOT / "docs/runbooks.md").read_text())[0])
+    project.shell(re.search(r"find \.pulumi .*", (harness.ROOT / "docs/runbooks/state.md").read_text())[0])
 
     assert project.command(*export).json() == state
 

@@ -30,7 +30,7 @@ pytestmark = [
 ]
 PLAIN = "orders"
 """A topic without a schema, for Java and for a writer that knows only the old site."""
-RUNBOOK = ("runbooks.md", "The old site is back")
+RUNBOOK = ("runbooks/disks.md", "The old site is back")
 RECENT_SECONDS = 15
 STRANDED = [f"stranded-{number}" for number in range(200)]
 

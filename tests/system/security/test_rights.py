@@ -185,7 +185,7 @@ def test_listing_after_changes_by_hand_marks_them_and_its_advice_restores_what_i
 
 
 def test_the_runbooks_leader_election_reaches_the_controller(secured):
-    runbooks = (harness.ROOT / "docs" / "runbooks.md").read_text()
+    runbooks = (harness.ROOT / "docs/runbooks/partitions.md").read_text()
     line = re.search(r"(?m)^messaging tool kafka-leader-election .*", runbooks)[0].replace(
         "prod", "dev --yes"
     )

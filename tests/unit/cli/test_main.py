@@ -112,7 +112,7 @@ def test_reclaim_with_json_and_without_yes_only_lists(host, project):
 def test_reclaim_without_a_state_is_refused_until_the_containers_are_stopped(host, pulumi):
     (pulumi.folder / "state").unlink()
 
-    with pytest.raises(CommandError, match=r"another checkout.*runbooks\.md#the-state-was-lost"):
+    with pytest.raises(CommandError, match=r"another checkout.*runbooks/state\.md#the-state-was-lost"):
         run("reclaim", "--yes")
     assert host.calls == []
     host.states = dict.fromkeys(host.states, STOPPED)

@@ -153,7 +153,7 @@ def test_queue_has_a_total_a_pager_and_commands_for_each_page(client, kafka):
 
     assert '<span class="count">60<' in first.text
     assert shown(first) + shown(second) == list(range(59, -1, -1))
-    assert "/manual/docs/runbooks.html#dead-letters" in Tags(first.text).addresses()
+    assert "/manual/docs/runbooks/consumers.html#dead-letters" in Tags(first.text).addresses()
     assert commands(second, "replay") == [
         shlex.split("messaging dlq replay t.dlq --partition 0 --offset 0:10 --stack 'a $b'")
     ]

@@ -13,7 +13,7 @@ import { OffsetOrder } from "./offsetOrder";
 import { BEGINNING } from "./startOffsets";
 import type { KafkaError, Rec } from "../transport";
 
-export const RUNBOOK = "docs/runbooks.md#a-batch-is-damaged";
+export const RUNBOOK = "docs/runbooks/disks.md#a-batch-is-damaged";
 /** The code with which a broker says that it cannot read its own log. */
 export const CORRUPT_MESSAGE = 2;
 /** A wrong checksum, broken compression, and an unknown format. */

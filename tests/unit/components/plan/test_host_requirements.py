@@ -97,7 +97,7 @@ def test_stacks_own_resources_pass_with_a_state_and_are_refused_without_one(want
         "messaging reclaim --stack dev --volumes",
     ):
         assert words in message
-    assert message.index("docs/runbooks.md#the-state-was-lost") < message.index("messaging reclaim")
+    assert message.index("docs/runbooks/state.md#the-state-was-lost") < message.index("messaging reclaim")
 
 
 @pytest.mark.parametrize("address", ["127.0.0.1", "0.0.0.0", "::"])  # noqa: S104 - compared, not bound
