@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tomllib
 
 import pytest
 
@@ -304,9 +305,9 @@ def released(repository):
     repository.write("tests/shards.toml", THIRD)
     imports = "from tests.support import helper, unused\nfrom tests.test_long import ran\n"
     repository.write("tests/test_third.py", f"{imports}def test_third(): ran('third')\n")
-    repository.commit("CHANGELOG-0.9.md")
+    repository.commit()
     commit = repository.git("rev-parse", "HEAD")
-    repository.write("CHANGELOG.md", f"## 1.0.0 (2027-01-01)\n\nCommit `{commit}`.\n")
+    repository.write("tests/releases.toml", f'"1.0.0" = "{commit}"\n')
     return repository
 
 
@@ -417,7 +418,7 @@ def test_ci_selects_shards_by_all_commits_since_the_merge_base_or_all_without_on
 def test_a_new_version_selects_no_proof_but_another_edit_of_the_same_file_does(repository):
     repository.write("pyproject.toml", '[project]\nversion = "0.9.0"\n')
     repository.write("docs/examples.md", "pip install iot_platform_messaging-0.9.0.whl\n")
-    repository.write("CHANGELOG.md", "## 0.9.0 (2026-12-31)\n")
+    repository.write("CHANGELOG.md", "## Unreleased\n")
     repository.commit()
     repository.run("proofs")
     command = [sys.executable, "-m", "tests.runner.versions", "0.10.0", "HEAD"]
@@ -426,7 +427,8 @@ def test_a_new_version_selects_no_proof_but_another_edit_of_the_same_file_does(r
 
     changed = repository.git("grep", "--files-with-matches", "0.10.0").split()
     assert changed == ["CHANGELOG.md", "docs/examples.md", "pyproject.toml"]
-    assert repository.git("rev-parse", "--short=12", "HEAD") in (repository.root / "CHANGELOG.md").read_text()
+    releases = tomllib.loads((repository.root / "tests/releases.toml").read_text())
+    assert releases == {"0.9.0": repository.git("rev-parse", "--short=12", "HEAD")}
     assert repository.chosen("proofs", "--changed", "HEAD") == []
     assert (repository.run("proofs", "--release").returncode, repository.ran) == (0, [])
     assert subprocess.run(command, cwd=repository.root, check=False).returncode, "it is that version already"

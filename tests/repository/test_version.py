@@ -1,4 +1,4 @@
-"""One version names a release: in all packages, on the command line, in the changelog and in the manual."""
+"""One version names a release: in all packages, on the command line and in the manual."""
 
 import json
 import re
@@ -17,7 +17,6 @@ def python_version(folder):
 
 
 VERSION = python_version(ROOT)
-RELEASES = re.sub(r"(?m)^## Unreleased$", "", versions.whole_changelog(), count=1)
 
 
 def test_all_packages_have_the_same_version():
@@ -34,25 +33,11 @@ def test_command_line_prints_the_version_outside_a_project(tmp_path):
     assert printed.split() == ["messaging", VERSION]
 
 
-def test_changelog_lists_versions_in_descending_order_from_the_current_one():
-    headings = re.findall(r"(?m)^## (\S+)", RELEASES)
-    numbers = [tuple(map(int, heading.split("."))) for heading in headings]
+def test_the_table_of_releases_has_a_commit_of_each_earlier_version_in_order():
+    numbers = [versions.in_order(version) for version in (*versions.released(), VERSION)]
+    assert numbers == sorted(set(numbers))
 
-    assert (headings[0], headings[-1]) == (VERSION, "0.1.0")
-    assert numbers == sorted(set(numbers), reverse=True)
-
-
-def test_each_version_in_the_changelog_has_a_date():
-    headings = re.findall(r"(?m)^## (.+)", RELEASES)
-
-    assert [heading for heading in headings if not re.fullmatch(r"\S+ \(\d{4}-\d\d-\d\d\)", heading)] == []
-
-
-def test_changelog_names_a_commit_of_each_earlier_version():
-    _, *earlier = re.findall(r"(?m)^## (\S+) .*\n\n(?:Commit `(\w+)`)?", RELEASES)
-    assert [version for version, commit in earlier if not commit] == []
-
-    for version, commit in earlier:
+    for version, commit in versions.released().items():
         command = ["git", "show", f"{commit}:pyproject.toml"]
         shown = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
         if shown.returncode:

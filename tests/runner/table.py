@@ -76,7 +76,7 @@ class Shard:
             modules -= _modules_of_release() - {*self.paths}
         pathspecs = [*guards, [*self.paths, *modules, *_pages(modules)]]
         listed = {name for paths in pathspecs for name in git(*listing, "-z", "--", *paths).split("\0")}
-        return listed - {"", versions.CHANGELOG, versions.EARLY_CHANGELOG}
+        return listed - {"", versions.CHANGELOG}
 
     def fingerprint(self) -> str:
         """Changes with its row, Python, the choice of images and plugins, and its files, committed or not."""

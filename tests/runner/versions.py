@@ -1,17 +1,15 @@
-"""The versions of releases. `python -m tests.runner.versions VERSION COMMIT` is what `make release` runs.
-
-The changelog's two files are the one table of versions and their commits.
-"""
+"""The versions of releases. `python -m tests.runner.versions VERSION COMMIT` is what `make release` runs."""
 
 import re
 import subprocess
 import sys
+import tomllib
 from datetime import UTC, datetime
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CHANGELOG = "CHANGELOG.md"
-EARLY_CHANGELOG = "CHANGELOG-0.9.md"
+_RELEASES = ROOT / "tests" / "releases.toml"
 _UNRELEASED = "## Unreleased\n"
 _NUMBER = r"\d+\.\d+\.\d+"
 _BEFORE_THE_NUMBER = {
@@ -35,14 +33,9 @@ def with_version(name: str, text: str, version: str) -> str:
     return re.sub(f"({_BEFORE_THE_NUMBER.get(name, _IN_THE_MANUAL)}){_NUMBER}", rf"\g<1>{version}", text)
 
 
-def whole_changelog() -> str:
-    """The text of both files, the newest version first."""
-    return "\n".join((ROOT / name).read_text(encoding="utf-8") for name in (CHANGELOG, EARLY_CHANGELOG))
-
-
 def released() -> dict[str, str]:
     """The last commit of each earlier version, the oldest first."""
-    return dict(reversed(re.findall(rf"(?m)^## ({_NUMBER}) .*\n\nCommit `(\w+)`", whole_changelog())))
+    return tomllib.loads(_RELEASES.read_text(encoding="utf-8"))
 
 
 def in_order(version: str) -> tuple[int, ...]:
@@ -52,8 +45,7 @@ def in_order(version: str) -> tuple[int, ...]:
 
 def begin(version: str, last_commit: str) -> None:
     """Sets a new version, gives it the unreleased changes, and notes the last commit of the one before."""
-    changelog = (ROOT / CHANGELOG).read_text(encoding="utf-8")
-    heading, current = re.findall(rf"(?m)^(## ({_NUMBER}) .*)", changelog)[0]
+    current = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
     if not re.fullmatch(_NUMBER, version) or in_order(version) <= in_order(current):
         sys.exit(f"VERSION is {version!r}: it takes three numbers, above the current {current}")
     commit = _git("rev-parse", "--verify", "--short=12", "--end-of-options", f"{last_commit}^{{commit}}")
@@ -62,10 +54,10 @@ def begin(version: str, last_commit: str) -> None:
     for name in filter(has_version, _git("ls-files").splitlines()):
         text = (ROOT / name).read_text(encoding="utf-8")
         (ROOT / name).write_text(with_version(name, text, version), encoding="utf-8")
-    if _UNRELEASED not in changelog:
-        changelog = changelog.replace(heading, f"{_UNRELEASED}\n{heading}", 1)
+    with _RELEASES.open("a", encoding="utf-8") as releases:
+        releases.write(f'"{current}" = "{commit}"\n')
+    changelog = (ROOT / CHANGELOG).read_text(encoding="utf-8")
     changelog = changelog.replace(_UNRELEASED, f"## {version} ({datetime.now(UTC).date()})\n", 1)
-    changelog = changelog.replace(heading, f"{heading}\n\nCommit `{commit}`.", 1)
     (ROOT / CHANGELOG).write_text(changelog, encoding="utf-8")
     sys.stdout.write(f"{current} ends at {commit}. Say in {CHANGELOG} what users notice in {version}\n")
 

@@ -25,8 +25,6 @@ KEPT = {
 }
 """The types of resources that hold data, or that applications depend on."""
 FOR_DEVICES = re.compile("rabbitmq|devices|-mqtt-certificate")
-RELEASES = {"0.12.0": "0f50dc49"} | COMMITS
-"""The changelog names a version's commit only from the next release on."""
 
 
 def upgrade(workspace):
@@ -48,7 +46,7 @@ def test_an_upgrade_replaces_no_volume_topic_subject_or_credential_and_restarts_
         site = Site(tmp_path, "prod", s3)
         today = site.workspace
         with today:
-            earlier = install(RELEASES[version], tmp_path / "released", today)
+            earlier = install(COMMITS[version], tmp_path / "released", today)
             shutil.copy(today.root / "schemas/streams.yaml", earlier.root / "schemas")
             give_mosquitto(earlier)
             earlier.up("--skip-preview", timeout=cluster.UP_SECONDS)
