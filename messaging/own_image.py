@@ -15,7 +15,7 @@ from messaging import imports
 
 PYTHON = "3.13"
 """The Python of the built images, which is Debian's, and the oldest on which the programs run."""
-VERSION = "0.12.0"
+VERSION = "0.13.0"
 """The package's version, for the image's tag. A test compares it with pyproject.toml."""
 PACKAGES_FOLDER, SOURCES_FOLDER = (messaging.DATA / "images" / name for name in ("python", "console"))
 """The folders with the Dockerfiles of the two layers."""
