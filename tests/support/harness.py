@@ -365,7 +365,7 @@ def run_once(image: str, command: list[str], **options: Any) -> str:
 
 def copy_manual(root: Path) -> None:
     """Copies the manual's pages into a copy of the project: the package and Prometheus contain some."""
-    for folder in ("docs", "docs/reference"):
+    for folder in ("docs", "docs/reference", "docs/runbooks"):
         (root / folder).mkdir()
         for page in ROOT.glob(f"{folder}/*.md"):
             shutil.copy(page, root / folder)
