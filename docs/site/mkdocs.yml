@@ -119,7 +119,6 @@ nav:
           - Backups: docs/reference/backup.md
           - Restores: docs/reference/restore.md
       - Changelog: CHANGELOG.md
-      - Changelog up to 0.9.0: CHANGELOG-0.9.md
   - Internals:
       - Architecture: docs/internals/architecture.md
       - Decisions: docs/internals/decisions.md
