@@ -53,7 +53,7 @@ help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 up: tools ## from a fresh machine to a running platform (STACK=dev)
-	@$(ON_STACK) up --yes --suppress-outputs
+	@$(ON_STACK) up --yes --suppress-outputs --suppress-progress
 	@$(BIN)/messaging endpoints --stack $(STACK)
 
 preview: tools ## what `make up` would change

@@ -1,16 +1,20 @@
 """A program with the arguments ``STACK [WORD...]``: selects or creates a stack, then runs ``pulumi WORD...``.
 
 A new stack's passphrase is asked for once, for both steps. Pulumi would ask in each step, and would accept
-an empty one.
+an empty one. Of ``up``, the terminal gets the progress, and a log all of the output.
 """
 
 import os
+import signal
 import subprocess
 import sys
+from collections.abc import Sequence
 from getpass import getpass
 from pathlib import Path
 
 from messaging.texts.documents import read_yaml_strings
+from messaging.workspace.stack_files import file_name, short_name
+from messaging.wrapper import closed_pipes, progress
 
 _PULUMI = str(Path(sys.executable).with_name("pulumi"))
 _PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"  # noqa: S105 - a variable's name
@@ -26,7 +30,37 @@ def main(stack: str, *words: str) -> None:
     sys.stderr.write(done.stderr)
     if done.returncode or not words:
         sys.exit(done.returncode)
-    os.execv(_PULUMI, [_PULUMI, *words, "--stack", stack])  # noqa: S606 - replaces this process on purpose
+    command = [_PULUMI, *words, "--stack", stack]
+    if words[0] != "up":
+        os.execv(_PULUMI, command)  # noqa: S606 - replaces this process on purpose
+    if sys.stdin.isatty() and _lacks_passphrase(stack):
+        os.environ[_PASSPHRASE] = _ask(stack)
+    sys.exit(_run_logged(command, Path("build") / f"up-{short_name(stack)}.log"))
+
+
+def _lacks_passphrase(stack: str) -> bool:
+    """Whether Pulumi would ask for one, which it cannot while its output goes to a log."""
+    command = [_PULUMI, "stack", "export", "--show-secrets", "--stack", stack]
+    done = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=False)
+    return _WANTS_PASSPHRASE in done.stderr
+
+
+def _run_logged(command: Sequence[str], path: Path) -> int:
+    """Runs Pulumi to its end, also after Ctrl-C, and returns its exit code."""
+    closed_pipes.relay_output()
+    path.parent.mkdir(exist_ok=True)
+    print(f"Pulumi's full output is in {path}", flush=True)  # noqa: T201 - this program's output
+    with (
+        path.open("w", buffering=1) as log,
+        subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as pulumi,
+    ):
+        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the terminal sends it to Pulumi, too
+        signal.signal(signal.SIGTERM, lambda *_: pulumi.terminate())
+        for line in pulumi.stdout or ():
+            log.write(line)
+            if progress.is_shown(line):
+                print(line, end="", flush=True)  # noqa: T201 - this program's output
+    return pulumi.returncode
 
 
 def _select(stack: str) -> subprocess.CompletedProcess[str]:
@@ -37,7 +71,7 @@ def _select(stack: str) -> subprocess.CompletedProcess[str]:
 
 def _ask(stack: str) -> str:
     """Asks for the stack's existing passphrase, or twice for a new one."""
-    file = Path(f"Pulumi.{stack.rpartition('/')[2]}.yaml")
+    file = Path(file_name(stack))
     if file.is_file() and "encryptionsalt" in read_yaml_strings(file):
         return getpass(f"Enter the passphrase of the stack {stack}: ")
     while True:

@@ -430,7 +430,7 @@ def test_a_new_version_selects_no_proof_but_another_edit_of_the_same_file_does(r
     releases = tomllib.loads((repository.root / "tests/releases.toml").read_text())
     assert releases == {"0.9.0": repository.git("rev-parse", "--short=12", "HEAD")}
     assert repository.chosen("proofs", "--changed", "HEAD") == []
-    assert (repository.run("proofs", "--release").returncode, repository.ran) == (0, [])
+    assert repository.chosen("proofs", "--release") == ["first", "second"], "the last release is another one"
     assert subprocess.run(command, cwd=repository.root, check=False).returncode, "it is that version already"
     repository.write("pyproject.toml")
     assert repository.chosen("proofs", "--changed", "HEAD") == ["first"]

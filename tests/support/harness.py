@@ -197,7 +197,7 @@ class Workspace:
         return self.pulumi("up", "--yes", *arguments, **options)
 
     def finish_killed_up(self, *arguments: str, **options: Any) -> Run:
-        """Follows docs/runbooks/state.md: unlocks the stack, updates it, and repairs a leftover in the way."""
+        """Follows the runbook: unlocks the stack, updates it, and repairs a leftover in the way."""
         self.pulumi("cancel", "--yes")
         again = self.up(*arguments, **options, check=False)
         if not again.code:

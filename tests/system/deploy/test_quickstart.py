@@ -70,6 +70,9 @@ def steps(page):
 def test_the_readmes_first_commands_bring_up_a_platform(clone, first_screen):
     for address in (f"localhost:{clone.port(9092)}", f"http://localhost:{clone.port(8081)}"):
         assert address in first_screen["make up"].out
+    progress = first_screen["make up"].out.partition("build/up-dev.log")[2]
+    assert "kafka-1-container created" in progress
+    assert len(progress.splitlines()) < 40 < (clone.root / "build/up-dev.log").read_text().count("-topic")
     assert clone.shell("git status --porcelain").out == ""
 
 

@@ -24,10 +24,10 @@ def project(tmp_path):
     return tmp_path
 
 
-def in_terminal(project, answers):
+def in_terminal(project, answers, words=STORE_A_SECRET):
     """Answers each question in turn; returns the exit code and what the terminal has shown."""
     environment = {"PATH": os.environ["PATH"], "HOME": str(project), "TERM": "dumb"}
-    command = [sys.executable, "-m", "messaging.wrapper.stack", "prod", *STORE_A_SECRET]
+    command = [sys.executable, "-m", "messaging.wrapper.stack", "prod", *words]
     ours, theirs = pty.openpty()
     streams = dict.fromkeys(("stdin", "stdout", "stderr"), theirs)
     shown = ""
@@ -56,3 +56,9 @@ def test_the_first_operator_chooses_the_passphrase_and_the_second_enters_it_once
 
     assert code == 0, shown
     assert shown.count("passphrase") == 1
+
+    code, shown = in_terminal(project, ["a wrong phrase"], ("up", "--yes"))
+
+    assert code
+    assert "incorrect passphrase" in shown
+    assert "incorrect passphrase" in (project / "build/up-prod.log").read_text()
