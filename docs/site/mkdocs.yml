@@ -37,6 +37,7 @@ plugins:
 nav:
   - Start:
       - Why messaging: README.md
+      - Contents: docs/README.md
       - Install: docs/install.md
       - Tutorial: docs/tutorial.md
       - Concepts: docs/concepts.md

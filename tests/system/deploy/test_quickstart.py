@@ -70,6 +70,10 @@ def steps(page):
 def test_the_readmes_first_commands_bring_up_a_platform(clone, first_screen):
     for address in (f"localhost:{clone.port(9092)}", f"http://localhost:{clone.port(8081)}"):
         assert address in first_screen["make up"].out
+    ((_, shown),) = (step for step in steps((clone.root / "README.md").read_text()) if "consume" in step[0])
+    (read,) = (run for command, run in first_screen.items() if "consume" in command)
+    assert shown
+    assert manual.missing_lines(shown, read) == [], read.text
     progress = first_screen["make up"].out.partition("build/up-dev.log")[2]
     assert "kafka-1-container created" in progress
     assert len(progress.splitlines()) < 40 < (clone.root / "build/up-dev.log").read_text().count("-topic")
