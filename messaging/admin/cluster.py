@@ -11,7 +11,7 @@ from concurrent.futures import Future, ThreadPoolExecutor, as_completed
 from contextlib import closing, suppress
 from typing import Any
 
-from confluent_kafka import KafkaError, KafkaException, TopicCollection, TopicPartition
+from confluent_kafka import IsolationLevel, KafkaError, KafkaException, TopicCollection, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, ConfigSource, OffsetSpec, ResourceType
 
 from messaging.admin import coordinators, model
@@ -44,7 +44,6 @@ _TAIL = 20
 """Offsets at the end of a partition that are read for its latest timestamp."""
 
 _PAGE_READS = {
-    "isolation.level": "read_uncommitted",  # show records of open transactions, too
     "fetch.wait.max.ms": 10,
     "fetch.max.bytes": 1024 * 1024,
     "max.partition.fetch.bytes": 1024 * 1024,
@@ -137,6 +136,12 @@ class KafkaReader:
         lows = self._offsets(partitions, OffsetSpec.earliest(), deadline)
         highs = self._offsets(partitions, OffsetSpec.latest(), deadline)
         return {key: Watermarks(low=lows[key].offset, high=highs[key].offset) for key in highs if key in lows}
+
+    def stable_ends(self, partitions: Sequence[PartitionId], deadline: Deadline) -> Offsets:
+        """Return the last stable offset of each partition that answers: consumers get nothing from it on."""
+        level = IsolationLevel.READ_COMMITTED
+        answers = self._offsets(partitions, OffsetSpec.latest(), deadline, isolation_level=level)
+        return {partition: answer.offset for partition, answer in answers.items()}
 
     def newest(self, partitions: Sequence[PartitionId], deadline: Deadline) -> dict[PartitionId, int]:
         """Return latest timestamp (ms since 1970) of each partition that has records."""
@@ -236,9 +241,15 @@ class KafkaReader:
         """Return the metadata that was committed with the offsets of a group."""
         return coordinators.notes(self.addresses(deadline), group, deadline)
 
-    def scan(self, begin: Offsets, end: Offsets, deadline: Deadline, most: float) -> Iterator[model.Record]:
-        """Return the records of partitions, as :func:`scan` reads them, with small buffers."""
-        return scan(self.client | _PAGE_READS, begin, end, deadline, most)
+    def scan(
+        self, begin: Offsets, end: Offsets, deadline: Deadline, most: float, *, committed: bool = False
+    ) -> Iterator[model.Record]:
+        """Return the records of partitions, as :func:`scan` reads them, with small buffers.
+
+        With `committed`, only those that consumers get. A read that begins beyond `stable_ends` then waits.
+        """
+        isolation = {"isolation.level": "read_committed" if committed else "read_uncommitted"}
+        return scan(self.client | _PAGE_READS | isolation, begin, end, deadline, most)
 
     def _any_broker_knows(self, topic: str, deadline: Deadline) -> bool:
         from messaging.kafka import cluster as nodes  # loaded late: short commands do not need it
@@ -284,20 +295,23 @@ class KafkaReader:
         return {name: _entries(answer) for name, answer in _answers(futures, deadline).items()}
 
     def _offsets(
-        self, partitions: Sequence[PartitionId], spec: OffsetSpec, deadline: Deadline
+        self, partitions: Sequence[PartitionId], spec: OffsetSpec, deadline: Deadline, **options: Any
     ) -> dict[PartitionId, Any]:
         """Return the answers that arrived; the client uses a negative offset for those that did not."""
         requests = {TopicPartition(*partition): spec for partition in partitions}
-        answers = _answers(self._ask("list_offsets", deadline, requests) if requests else {}, deadline)
+        futures = self._ask("list_offsets", deadline, requests, **options) if requests else {}
+        answers = _answers(futures, deadline)
         valid = ((partition, answer) for partition, answer in answers.items() if answer.offset >= 0)
         return {(partition.topic, partition.partition): answer for partition, answer in valid}
 
-    def _ask(self, method: str, deadline: Deadline, *arguments: Any) -> Any:
+    def _ask(self, method: str, deadline: Deadline, *arguments: Any, **options: Any) -> Any:
         """Calls a `method` of the admin client, if the cluster answers at all."""
         self.metadata(deadline)
-        return self._call(method, deadline, *arguments)
+        return self._call(method, deadline, *arguments, **options)
 
-    def _call(self, name: str, deadline: Deadline, *arguments: Any, seconds: str = "request_timeout") -> Any:
+    def _call(
+        self, name: str, deadline: Deadline, *arguments: Any, seconds: str = "request_timeout", **options: Any
+    ) -> Any:
         """Calls a method of the admin client; `seconds` is the name of its timeout."""
         # The client must give up before the deadline, to return the answers that arrived until then.
         left = min(self._call_seconds, deadline.left() - SLACK_SECONDS)
@@ -308,7 +322,7 @@ class KafkaReader:
                 if self._admin is None:  # an idle client is falsy
                     self._admin = AdminClient(self.client)
                 admin = self._admin
-            return getattr(admin, name)(*arguments, **{seconds: left})
+            return getattr(admin, name)(*arguments, **options, **{seconds: left})
         except KafkaException as error:
             if self.login and self.login.oauth and (cause := tokens_of(self.login.oauth.grant).failure):
                 raise ReadError(f"there is no token for Kafka: {cause}") from error

@@ -11,7 +11,13 @@ from typing import NamedTuple
 from messaging.admin.cluster import KafkaReader
 from messaging.admin.model import Watermarks
 from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
-from messaging.conventions.naming import REGISTRY_GROUP_PREFIXES, RESTORED_GROUP
+from messaging.conventions.naming import (
+    REGISTRY_GROUP_PREFIXES,
+    REPLAY_PREFIX,
+    RESTORE_GROUP,
+    RESTORED_GROUP,
+    SETTING_GROUP_PREFIX,
+)
 from messaging.kafka.model import CONSUMER, SHARE, Group, PartitionId
 
 MAX_GROUPS = 1_000
@@ -90,13 +96,14 @@ class GroupLag:
 
     @property
     def internal(self) -> bool:
-        """Whether it reads only internal topics, is the registry's, or only records a restore."""
-        if self.group.id == RESTORED_GROUP:
+        """Whether it reads only internal topics, is the registry's, or holds a command's progress."""
+        name = self.group.id
+        if name in (RESTORE_GROUP, RESTORED_GROUP) or name.startswith((REPLAY_PREFIX, SETTING_GROUP_PREFIX)):
             return True
         if self.topics:
             return all(topic.startswith("_") for topic in self.topics)
         # Confluent's group only elects a leader. Apicurio leaves groups without offsets when it restarts.
-        return self.group.id.startswith(REGISTRY_GROUP_PREFIXES)
+        return name.startswith(REGISTRY_GROUP_PREFIXES)
 
     @property
     def lag(self) -> int | None:

@@ -19,6 +19,7 @@ from messaging.languages.avro.logical import DecimalText
 _DATE = re.compile(r"\d{4}-\d\d-\d\d")
 _CLOCK = re.compile(r"\d\d:\d\d")
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_QUOTES = ('"', "'")
 _FLOAT = struct.Struct("f")
 
 
@@ -48,9 +49,13 @@ class Field(NamedTuple):
         return _values_at(value, self.path)
 
     def is_in(self, message: Mapping[str, Any]) -> bool:
-        """Whether the message has this field with a matching value."""
-        for value in self.values_in(message):  # noqa: SIM110 - a generator takes as long as the comparison
-            if _is_value(value, self.pattern):
+        """Whether the message has this field with a matching value. A text may be given in quotes."""
+        pattern = self.pattern
+        is_quoted = pattern.startswith(_QUOTES) and pattern.endswith(pattern[0], 1)
+        for value in self.values_in(message):
+            if _is_value(value, pattern):
+                return True
+            if is_quoted and isinstance(value, str) and is_whole(value, pattern[1:-1]):
                 return True
         return False
 

@@ -4,21 +4,21 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache
 from operator import itemgetter
 from typing import Any
 
+from messaging.admin import missing_offsets, paging
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.codec import TopicCodec
-from messaging.admin.decode import MAX_TEXT, SchemaLookup, TopicSchemas, decode
+from messaging.admin.decode import MAX_TEXT, TopicSchemas, decode
 from messaging.admin.model import Offsets, Record, Watermarks
+from messaging.admin.page_schemas import page_schemas
+from messaging.admin.paging import Edge
 from messaging.admin.scan import LateError
 from messaging.admin.search import Search, Texts
-from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError, attempt
+from messaging.admin.timed_reads import Deadline, NotFoundError, ReadError
 from messaging.admin.topics import find
 from messaging.kafka.model import PartitionId
 from messaging.registry.client import RegistryClient
-from messaging.registry.wire import HEADER, Coder, id_of
 
 DEFAULT_LIMIT = 50
 MAX_MESSAGES = 500
@@ -29,8 +29,6 @@ MAX_HEADER_TEXT = 2_000
 # Limits for a page with a single message.
 MAX_WHOLE_TEXT = 8 * 1024 * 1024
 MAX_WHOLE_HEADERS = 5_000
-REGISTRY_SECONDS = 2.0
-"""Time limit of each request to a Schema Registry."""
 
 _GROWTH = 8
 """Factor by which the next range grows when a range had too few records."""
@@ -55,6 +53,8 @@ class Query:
     limit: int = DEFAULT_LIMIT
     texts: Texts | None = None
     rest: Mapping[int, int] | None = None
+    empty: Mapping[int, int] | None = None
+    """The empty slots at the offsets of `rest`: see `paging`."""
     order: str | None = None
     """``newest`` or ``earliest``: which messages are listed first, if not those that the mode reads first."""
     timestamp: int | None = None
@@ -71,6 +71,10 @@ class Query:
         has_place = self.mode == "offset" and None not in (self.partition, self.offset)
         return has_place and self.limit == 1 and (self.texts, self.until, self.rest) == (None, None, None)
 
+    def edge(self, partition: int, offset: int) -> Edge:
+        """Return the edge of a page that begins at `offset`."""
+        return Edge(offset, (self.empty or {}).get(partition, 0))
+
     @property
     def start(self) -> int | None:
         """The beginning of the range as a single number, for programs."""
@@ -80,12 +84,13 @@ class Query:
 def read(
     cluster: KafkaReader, registry: RegistryClient | None, name: str, query: Query, deadline: Deadline
 ) -> _Shown:
-    """Return the messages of a `query`, in its order.
+    """Return the messages of a `query` that a consumer gets, in its order.
 
     ``limit`` is the number of messages read from each partition at most, ``unread`` has partitions without an
     answer, and ``searched`` the progress of a search for texts. ``earlier`` and ``later`` are the `rest` of
     the neighbouring pages, in the modes ``newest`` and ``earliest``; None where the range has no more.
-    ``here`` is the `rest` of this page, and ``gone`` says why a single message is not at its offset.
+    ``here`` is the `rest` of this page, and ``gone`` says why the query's offset has no message.
+    ``held`` has the offset of an open transaction for each partition whose range it cuts short.
     ``total`` counts the messages of the partitions that answered, also those outside the range.
     """
     topic = find(cluster, name, deadline)
@@ -96,20 +101,27 @@ def read(
         partition_id for partition_id in topic.online_partitions if query.partition in (None, partition_id[1])
     ]
     log_marks = cluster.watermarks(partition_ids, deadline)
-    # The mode `offset` only says where a page begins: earlier pages lead out of it.
-    whole = _range(
-        cluster, log_marks, replace(query, offset=None) if query.mode == "offset" else query, deadline
-    )
-    marks = _rest_of(whole, query)
-    share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(marks))))
-    max_text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(marks))))
-    # without a registry, the wire format has no meaning
-    schemas = _schemas(registry, deadline) if registry else TopicSchemas()
+    stable = cluster.stable_ends([*log_marks], deadline)
+    log_marks = {key: mark for key, mark in log_marks.items() if key in stable}
+    # The mode `offset` only says where a list begins: earlier pages lead out of it.
+    is_open = query.mode == "offset" and not query.texts
+    asked = _range(cluster, log_marks, replace(query, offset=None) if is_open else query, deadline)
+    whole = {key: _before(mark, stable[key]) for key, mark in asked.items()}
+    share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(whole))))
+    max_text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(whole))))
     is_newest = query.mode == "newest"
+    marks = _rest_of(whole, query)
+    start = {key: query.edge(key[1], mark.high if is_newest else mark.low) for key, mark in marks.items()}
+    slots = {key: edge.slots(share, backwards=is_newest) for key, edge in start.items()}
+    marks |= {
+        key: Watermarks(low=edge.offset, high=edge.offset) for key, edge in start.items() if not slots[key]
+    }
+    # without a registry, the wire format has no meaning
+    schemas = page_schemas(registry, deadline) if registry else TopicSchemas()
     search = Search(query.texts, schemas, marks, backwards=is_newest) if query.texts else None
 
     def read_range(begin: Offsets, end: Offsets, most: float = float("inf")) -> Iterator[_Shown]:
-        records = cluster.scan(begin, end, deadline, float("inf") if search else most)
+        records = cluster.scan(begin, end, deadline, float("inf") if search else most, committed=True)
         fitting = search.fitting(records, begin, end) if search else records
         return (_message(record, schemas, max_text, is_whole=query.is_single) for record in fitting)
 
@@ -118,62 +130,86 @@ def read(
         messages, late = newest(read_range, marks, share, at_once=2, deadline=deadline)
     else:
         messages, late = _earliest(read_range, marks, share, deadline, at_once=_GROWTH if search else None)
-    searched = search.progress(messages, share) if search else None
+    shown = _by_partition(messages, slots, backwards=is_newest)
+    messages = [message for own in shown.values() for message in own]
+    searched = search.progress(messages, slots) if search else None
     if late and not (messages or (searched and searched["messages"])):
         raise ReadError("Kafka gave no records in time")
+    reached = search.reached if search else _reached(shown, slots, marks, backwards=is_newest, is_late=late)
+    end = {
+        key: edge.after(share, len(shown[key]), reached[key], backwards=is_newest)
+        for key, edge in start.items()
+    }
+    earlier, later = (end, start) if is_newest else (start, end)
     # Within a partition the offset gives the order: producers may set any timestamp.
     messages.sort(key=itemgetter("partition", "offset"))
     if len(marks) > 1:
         messages.sort(key=lambda message: message["timestamp"] or 0)
-    start = {key: mark.high if is_newest else mark.low for key, mark in marks.items()}
+    gone = None
+    if query.offset is not None and query.rest is None and log_marks:
+        gone = missing_offsets.outside(query.offset, log_marks)
+        if query.is_single and not gone:
+            (key,) = log_marks
+            gone = missing_offsets.inside(
+                cluster, key, query.offset, query.timestamp, messages, stable[key], deadline
+            )
     return {
         "messages": messages[::-1] if query.is_latest_first else messages,
         "limit": share,
         "stopped_by": "time" if late else None,
         "searched": searched,
         "unread": [partition.id for partition in partitions if (topic.name, partition.id) not in marks],
+        "held": {key[1]: stable[key] for key, mark in asked.items() if mark.count > whole[key].count},
         "total": sum(mark.count for mark in log_marks.values()),
-        "here": _rest_text(start) or None,
-        "gone": _gone(query, messages, *log_marks.values()) if query.is_single and log_marks else None,
-        **_neighbours(messages, start, whole),
+        "here": _rest_text(start, query) or None,
+        "gone": gone,
+        "earlier": _rest_text(earlier, query)
+        if any(earlier[key].offset > whole[key].low for key in whole)
+        else None,
+        "later": _rest_text(later, query)
+        if any(later[key].offset < whole[key].high for key in whole)
+        else None,
     }
 
 
-def _gone(query: Query, messages: Sequence[_Shown], log: Watermarks) -> str | None:
-    """Return why the single message of a query is not the first of `messages`; None if it is."""
-    offset = query.offset or 0
-    if offset < log.low:
-        return f"Retention or a purge has deleted it: the partition now begins at offset {log.low}"
-    if offset >= log.high:
-        return f"The partition ends before offset {log.high}: the topic may have been created again"
-    if not messages or messages[0]["offset"] != offset:
-        return "Compaction has removed it, or the offset belongs to a transaction marker"
-    if query.timestamp not in (None, messages[0]["timestamp"]):
-        return "A message with another timestamp has this offset now: the topic may have been created again"
-    return None
+def _before(mark: Watermarks, end: int) -> Watermarks:
+    return Watermarks(low=min(mark.low, end), high=min(mark.high, end))
 
 
-def _rest_text(offsets: Offsets) -> str:
-    return ",".join(f"{number}:{offset}" for (_, number), offset in offsets.items())
+def _by_partition(
+    messages: Sequence[_Shown], slots: Mapping[PartitionId, int], *, backwards: bool
+) -> dict[PartitionId, list[_Shown]]:
+    """Return the messages that fit into each partition's slots, in the direction of the read."""
+    shown: dict[PartitionId, list[_Shown]] = {partition: [] for partition in slots}
+    for message in sorted(messages, key=itemgetter("offset"), reverse=backwards):
+        shown[message["topic"], message["partition"]].append(message)
+    return {partition: own[: slots[partition]] for partition, own in shown.items()}
 
 
-def _neighbours(
-    messages: Sequence[_Shown], start: Offsets, whole: Mapping[PartitionId, Watermarks]
-) -> dict[str, str | None]:
-    """Return the offsets at which the previous and the next page continue. This page began at `start`."""
-    firsts = dict(start)
-    ends = dict(start)
-    for message in messages:
-        key = message["topic"], message["partition"]
-        firsts[key] = min(firsts[key], message["offset"])
-        ends[key] = max(ends[key], message["offset"] + 1)
+def _reached(
+    shown: Mapping[PartitionId, Sequence[_Shown]],
+    slots: Mapping[PartitionId, int],
+    marks: Mapping[PartitionId, Watermarks],
+    *,
+    backwards: bool,
+    is_late: bool,
+) -> Offsets:
+    """Return where the next page goes on in each partition."""
+    reached = {}
+    for partition, own in shown.items():
+        mark = marks[partition]
+        start, goal = (mark.high, mark.low) if backwards else (mark.low, mark.high)
+        if len(own) < slots[partition] and not is_late:  # the remaining offsets hold no message
+            reached[partition] = goal
+        else:
+            reached[partition] = own[-1]["offset"] + (not backwards) if own else start
+    return reached
 
-    has_earlier = any(offset > whole[key].low for key, offset in firsts.items())
-    has_later = any(offset < whole[key].high for key, offset in ends.items())
-    return {
-        "earlier": _rest_text(firsts) if has_earlier else None,
-        "later": _rest_text(ends) if has_later else None,
-    }
+
+def _rest_text(edges: Mapping[PartitionId, Edge], query: Query) -> str:
+    """A partition that gave no answer keeps its place, so that later pages do not skip it."""
+    kept = {number: query.edge(number, offset) for number, offset in (query.rest or {}).items()}
+    return paging.text(kept | {number: edge for (_, number), edge in edges.items()})
 
 
 def _range(
@@ -283,35 +319,6 @@ def _longer(length: int, started: float, deadline: Deadline | None) -> int:
     """Return the length of the next range, from the time that the last one took since `started`."""
     has_time = deadline is None or (time.monotonic() - started) * _GROWTH < deadline.left()
     return length * _GROWTH if has_time else length
-
-
-def _schemas(registry: RegistryClient, deadline: Deadline) -> TopicSchemas:
-    codec = TopicCodec(registry)
-
-    @cache
-    def look_up(number: int) -> tuple[Coder | None, str | None]:
-        # Start no registry request that could outlast the page's deadline.
-        if deadline.left() < REGISTRY_SECONDS:
-            return None, f"schema {number} could not be read in time"
-        return attempt(lambda: codec.schema(number))
-
-    looked_up: set[bytes] = set()
-    problem = None
-
-    def of_key(record: Record) -> SchemaLookup | None:
-        nonlocal problem
-        if not (record.key and id_of(record.key)):
-            return None
-        if problem is None and deadline.left() < REGISTRY_SECONDS and record.key[:HEADER] not in looked_up:
-            problem = "the schema of the key could not be read in time"
-        looked_up.add(record.key[:HEADER])
-        if problem is None:  # after a failure, further requests would only take time
-            has_schema, problem = attempt(lambda: codec.has_key_schema(record))
-            if problem is None:
-                return look_up if has_schema else None
-        return lambda _: (None, problem)
-
-    return TopicSchemas(of_key=of_key, of_values=look_up)
 
 
 def _message(record: Record, schemas: TopicSchemas, most: int, *, is_whole: bool) -> _Shown:

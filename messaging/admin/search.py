@@ -70,7 +70,8 @@ class Search:
         self._backwards = backwards
         self._start = {partition: mark.high if backwards else mark.low for partition, mark in marks.items()}
         self._goal = {partition: mark.low if backwards else mark.high for partition, mark in marks.items()}
-        self._reached = dict(self._start)
+        self.reached = dict(self._start)
+        """Where the search goes on in each partition; final after `progress`."""
         self._problems: set[str] = set()
         self._times: dict[PartitionId, int | None] = {}
         """The timestamp of the last record that was searched in each partition."""
@@ -82,14 +83,14 @@ class Search:
             partition = (record.topic, record.partition)
             first.setdefault(partition, record.timestamp)
             if not self._backwards:
-                self._reached[partition] = record.offset + 1
+                self.reached[partition] = record.offset + 1
                 self._times[partition] = record.timestamp
             if self._matches(record):
                 yield record
-        self._reached |= begin if self._backwards else end
+        self.reached |= begin if self._backwards else end
         self._times |= first if self._backwards else {}
 
-    def progress(self, page: Sequence[Mapping[str, Any]], most: int) -> dict[str, Any]:
+    def progress(self, page: Sequence[Mapping[str, Any]], most: Mapping[PartitionId, int]) -> dict[str, Any]:
         """Return the progress, if at most `most` messages of each partition were returned.
 
         ``messages`` is the number of searched records, ``time`` the timestamp that was reached (ms since
@@ -101,20 +102,20 @@ class Search:
         for message in page:
             shown.setdefault((message["topic"], message["partition"]), []).append(message)
         for partition_id, messages in shown.items():
-            if len(messages) >= most:  # more matches may follow, which were left out
+            if len(messages) >= most[partition_id]:  # more matches may follow, which were left out
                 ends = sorted(messages, key=lambda message: int(message["offset"]))
                 last = ends[0 if self._backwards else -1]
-                self._reached[partition_id] = last["offset"] + (not self._backwards)
+                self.reached[partition_id] = last["offset"] + (not self._backwards)
                 self._times[partition_id] = last["timestamp"]
         left = {
             partition_id: offset
-            for partition_id, offset in self._reached.items()
+            for partition_id, offset in self.reached.items()
             if offset != self._goal[partition_id]
         }
         times = [time for partition_id in left if (time := self._times.get(partition_id)) is not None]
         return {
             "messages": sum(
-                abs(offset - self._start[partition_id]) for partition_id, offset in self._reached.items()
+                abs(offset - self._start[partition_id]) for partition_id, offset in self.reached.items()
             ),
             "time": (max if self._backwards else min)(times, default=None),
             "problem": min(self._problems, default=None),

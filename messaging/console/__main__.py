@@ -17,7 +17,7 @@ from pathlib import Path
 from waitress import create_server
 
 from messaging.admin.cluster import KafkaReader
-from messaging.admin.messages import REGISTRY_SECONDS
+from messaging.admin.page_schemas import REGISTRY_SECONDS
 from messaging.admin.prometheus import Prometheus
 from messaging.console.app import create_app
 from messaging.console.views import BY_PROMETHEUS, ConsoleCluster

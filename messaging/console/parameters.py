@@ -15,6 +15,7 @@ from messaging.admin.timed_reads import Deadline, QueryError
 
 _THOUSANDS = re.compile(r"[0-9]{1,3}([\s,][0-9]{3})+")
 """A number as pages and commands print it."""
+_EDGE = r"\d{1,9}:\d{1,18}(:-?\d{1,18})?"
 
 
 def required(name: str) -> str:
@@ -66,27 +67,35 @@ def query() -> Query:
         abort(400, f"order is {order!r}; allowed: newest, earliest")
     texts = {name: request.args.get(name, "").strip() for name in ("key", "value", "header", "error")}
     fields = tuple(filter(None, map(str.strip, request.args.getlist("field"))))
+    since = None if mode == "offset" else _moment("time")
+    until = _moment("until")
+    if since is not None and until is not None and until < since:
+        abort(400, "the range ends before it begins: give the earlier time as From, and the later as Until")
+    rest, empty = _rest()
     return Query(
         mode=mode,
         partition=number("partition", 0),
         offset=None if mode == "time" else number("offset", 0, 2**63 - 1),
-        since=None if mode == "offset" else _moment("time"),
-        until=_moment("until"),
+        since=since,
+        until=until,
         limit=number("limit", most=messages.MAX_MESSAGES) or messages.DEFAULT_LIMIT,
         texts=Texts(**texts, fields=fields) if fields or any(texts.values()) else None,
-        rest=_rest(),
+        rest=rest,
+        empty=empty,
         order=order,
         timestamp=number("timestamp", 0, 10**19),
     )
 
 
-def _rest() -> dict[int, int] | None:
-    """Where a search or a page continues: offsets by partition, such as ``0:17,1:25``."""
+def _rest() -> tuple[dict[int, int] | None, dict[int, int] | None]:
+    """Where a search or a page continues: offsets and empty slots by partition, as `paging` writes them."""
     text = request.args.get("rest", "").strip()
-    if text and not re.fullmatch(r"\d{1,9}:\d{1,18}(,\d{1,9}:\d{1,18})*", text, re.ASCII):
+    if not text:
+        return None, None
+    if not re.fullmatch(f"{_EDGE}(,{_EDGE})*", text, re.ASCII):
         abort(400, f"rest is {text[:40]!r}; it has partitions and offsets, such as 0:17,1:25")
-    pairs = (pair.split(":") for pair in text.split(","))
-    return {int(partition): int(offset) for partition, offset in pairs} if text else None
+    edges = [[int(part) for part in edge.split(":")] for edge in text.split(",")]
+    return {edge[0]: edge[1] for edge in edges}, {edge[0]: edge[2] for edge in edges if edge[2:]}
 
 
 def _moment(name: str) -> int | None:

@@ -129,7 +129,9 @@ def topic(cluster: ConsoleCluster, name: str) -> View:
         "retention": lambda deadline: topics.retention(configuration(deadline)),
         "size": lambda deadline: brokers.disk_sizes(cluster.kafka, deadline).topics.get(name),
         "consumers": lambda deadline: [
-            row for row in groups.list_groups(cluster.kafka, deadline).rows if name in row.topics
+            row
+            for row in groups.list_groups(cluster.kafka, deadline).rows
+            if name in row.topics and (name.startswith("_") or not row.internal)
         ],
     }
     # These ask Kafka first, so that the page has status 503 while Kafka is down.

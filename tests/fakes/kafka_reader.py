@@ -19,6 +19,10 @@ class FakeKafka:
     topics: dict = field(default_factory=dict)
     log: dict = field(default_factory=lambda: defaultdict(list))
     """Each partition's records, indexed by offset; None stands for a transaction marker."""
+    aborted: set = field(default_factory=set)
+    """The partitions and offsets of aborted records."""
+    open_from: dict = field(default_factory=dict)
+    """The first offset of a partition's open transaction."""
     found_groups: list = field(default_factory=list)
     offsets: dict = field(default_factory=dict)
     commit_notes: dict = field(default_factory=dict)
@@ -70,6 +74,9 @@ class FakeKafka:
             raise ReadError(self.no_offsets)
         return {place: Watermarks(low=0, high=len(self.log[place])) for place in places}
 
+    def stable_ends(self, places, deadline):
+        return {place: self.open_from.get(place, len(self.log[place])) for place in places}
+
     def newest(self, places, deadline):
         return {place: self.log[place][-1].timestamp for place in places if self.log[place]}
 
@@ -107,10 +114,19 @@ class FakeKafka:
     def group_settings(self, groups, deadline):
         return {group: self.settings_of_groups[group] for group in groups if group in self.settings_of_groups}
 
-    def scan(self, begin, end, deadline, most):
+    def scan(self, begin, end, deadline, most, *, committed=False):
         self._answer()
         for place, first in begin.items():
             records = [record for record in self.log[place][first : end[place]] if record]
+            if committed:
+                stable = self.stable_ends([place], deadline)[place]
+                if first > stable:
+                    raise LateError("the consumer waits for the transaction")
+                records = [
+                    record
+                    for record in records
+                    if record.offset < stable and (place, record.offset) not in self.aborted
+                ]
             for record in records[: min(most, len(records))]:
                 if not self.patience:
                     raise LateError("no time")

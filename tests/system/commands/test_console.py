@@ -107,6 +107,17 @@ def test_the_newest_messages_are_shown_also_large_ones_and_those_of_transactions
         page = f"{console}/topics/{topic}/messages"
         assert _offsets(f"{page}?limit=1") == {6: "text"}
         assert _offsets(f"{page}?limit=4") == {6: "text", 4: "hex", 2: "hex", 0: "text"}
+
+        producer.begin_transaction()
+        for _ in range(5):
+            producer.produce(topic, b"aborted")  # offsets 8 to 12
+        assert producer.flush(30) == 0
+        assert _offsets(f"{page}?limit=1") == {6: "text"}
+        assert _read(f"{page}?limit=1")["held"] == {"0": 8}
+        producer.abort_transaction(60)
+        harness.wait_for(lambda: not _read(f"{page}?limit=1")["held"], "the end of the transaction")
+        assert _offsets(f"{page}?limit=1") == {6: "text"}
+        assert "aborted" in _read(f"{page}?mode=offset&partition=0&offset=9&limit=1")["gone"]["reason"]
     finally:
         admin.delete_topics([topic])[topic].result(30)
 
@@ -145,7 +156,12 @@ def test_a_queues_commands_replay_and_dismiss_just_its_pages_letters_which_it_th
 
 
 def _offsets(page):
-    """The format of each value on a messages page, by offset.
+    """The format of each value on a messages page, by offset."""
+    return {message["offset"]: message["value"]["format"] for message in _read(page)["messages"]}
+
+
+def _read(page):
+    """What a messages page has read.
 
     A page has only a few seconds to read. If it reports a timeout, it is requested again.
     """
@@ -156,7 +172,7 @@ def _offsets(page):
         return answer["messages"] and answer["messages"]["stopped_by"] is None
 
     harness.wait_for(is_complete, "the page read all its messages")
-    return {message["offset"]: message["value"]["format"] for message in answer["messages"]["messages"]}
+    return answer["messages"]
 
 
 @harness.needs("chromium")

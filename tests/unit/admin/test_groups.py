@@ -177,3 +177,15 @@ def test_group_list_has_lag_and_names_the_problem_if_members_cannot_be_read(kafk
 
 def test_the_record_of_ended_restores_is_no_applications_group():
     assert groups.GroupLag(group=Group(id=RESTORED_GROUP, state="empty"), partitions=()).internal
+
+
+def test_the_group_of_a_replay_is_not_counted_as_an_applications(kafka):
+    for name in ("messaging-replay.t.dlq", "reader"):
+        kafka.found_groups.append(Group(id=name, state="empty"))
+        kafka.offsets[name] = {("t.dlq", 0): 0}
+    listed = groups.list_groups(kafka, Deadline())
+    assert [(row.group.id, row.internal) for row in listed.rows] == [
+        ("reader", False),
+        ("messaging-replay.t.dlq", True),
+    ]
+    assert listed.listed == 1

@@ -74,6 +74,12 @@ def test_metadata_and_watermarks_are_read(cluster):
     assert [(marks[place].low, marks[place].high) for place in places] == [(0, 40), (0, 3), (0, 0), (0, 0)]
 
 
+def test_committed_records_are_read_up_to_the_last_stable_offset(cluster):
+    ends = cluster.stable_ends([(TOPIC, 0)], Deadline(20))
+    records = cluster.scan({(TOPIC, 0): 38}, ends, Deadline(20), 5, committed=True)
+    assert (ends, [record.offset for record in records]) == ({(TOPIC, 0): 40}, [38, 39])
+
+
 def test_watermarks_omit_a_partition_without_an_answer(cluster, monkeypatch):
     answers = {TopicPartition(TOPIC, number): Future() for number in (0, 1)}
     for future, offset in zip(answers.values(), (7, -1001), strict=True):

@@ -53,6 +53,8 @@ def inputs(page):
     [
         ({"field": "unit=celsius"}, [0, 2]),
         ({"field": "location.room=hall-*"}, [0]),
+        ({"field": 'unit="celsius"'}, [0, 2]),
+        ({"field": "location.room='hall-*'"}, [0]),
         ({"field": "value=21"}, [0]),
         ({"field": "tags=b"}, [0]),
         ({"field": "unit=celsiu?"}, []),

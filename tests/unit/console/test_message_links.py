@@ -61,7 +61,7 @@ def test_link_to_an_original_that_is_gone_says_so_and_opens_no_other_message(cli
         fill(kafka, 1 if cause == "ends before" else 3, timestamp=FIRST + 99)
     page = client.get(original)
 
-    assert "Offset 1 no longer exists" in page.text
+    assert ("No message has offset 1" if cause == "ends before" else "Offset 1 no longer exists") in page.text
     assert (cause in page.text, shown(page)) == (True, [])
 
 
@@ -189,3 +189,66 @@ def test_queue_says_if_it_cannot_read_what_was_replayed(client, kafka, monkeypat
     fill(kafka, 1, "t.dlq")
     page = client.get(QUEUE)
     assert (shown(page), "a replay is running" in page.text, "Waiting" in page.text) == ([0], True, False)
+
+
+@pytest.mark.parametrize("search", ["", "value"])
+@pytest.mark.parametrize(
+    ("mode", "on", "back"), [("newest", "Earlier", "Later"), ("earliest", "Later", "Earlier")]
+)
+def test_way_back_has_the_same_pages_after_partitions_ran_out(client, kafka, mode, on, back, search):
+    kafka.add_topic("t", 4)
+    partitions = [0] * 23 + [2] * 4 + [3] * 7
+    for index, partition in enumerate(partitions):
+        kafka.add_record("t", b"value-%d" % index, partition=partition, markers=index % 2)
+    pages = [client.get(MESSAGES, query_string={"mode": mode, "limit": 5, "value": search})]
+    while address := link(pages[-1], on):
+        pages.append(client.get(address))
+
+    assert sorted(index for page in pages for index in shown(page)) == list(range(len(partitions)))
+    page = pages[-1]
+    for seen, following in zip(pages[-2::-1], pages[:0:-1], strict=True):
+        page = client.get(link(page, back))
+        assert shown(page) == shown(seen)
+        assert shown(client.get(link(page, on))) == shown(following)
+
+
+def test_partition_without_a_leader_for_one_page_is_not_skipped(client, kafka):
+    kafka.add_topic("t", 2)
+    for index in range(6):
+        kafka.add_record("t", b"value-%d" % index, partition=index % 2)
+    first = client.get(f"{MESSAGES}?limit=1")
+    kafka.watermarks = lambda *_: {("t", 0): Watermarks(low=0, high=3)}
+    second = client.get(link(first, "Earlier"))
+    del kafka.watermarks
+
+    assert (shown(second), shown(client.get(link(second, "Earlier")))) == ([2], [3, 0])
+
+
+def test_pages_show_only_what_consumers_get_and_say_why_not(client, kafka):
+    fill(kafka, 9)
+    kafka.aborted.add((("t", 0), 1))
+    kafka.open_from["t", 0] = 3
+
+    for asked in ("", "value=value"):
+        page = client.get(f"{MESSAGES}?{asked}")
+        assert (shown(page), "in partition 0, from offset 3 on" in page.text) == ([2, 0], True)
+    assert "open transaction" not in client.get(MESSAGES, query_string={"until": FIRST + 2}).text
+    for offset, reason in ((1, "was aborted"), (5, "waits for the end of an open transaction")):
+        page = client.get(f"{MESSAGES}?mode=offset&partition=0&limit=1&offset={offset}")
+        assert (shown(page), reason in page.text, "no longer" in page.text) == ([], True, False)
+
+
+def test_list_from_a_deleted_offset_or_beyond_the_end_says_so(client, kafka):
+    fill(kafka, 4)
+    kafka.watermarks = lambda places, _: dict.fromkeys(places, Watermarks(low=2, high=4))
+    deleted = client.get(f"{MESSAGES}?mode=offset&partition=0&offset=1")
+
+    assert (shown(deleted), "now begins at offset 2" in deleted.text) == ([2, 3], True)
+    assert "ends before offset 4" in client.get(f"{MESSAGES}?offset=99").text
+    assert "notice" not in client.get(f"{MESSAGES}?offset=2").text
+
+
+def test_range_that_ends_before_it_begins_is_explained(client, kafka):
+    fill(kafka, 1)
+    page = client.get(f"{MESSAGES}?time=-1h&until=-2h")
+    assert (page.status_code, "ends before it begins" in page.text) == (400, True)
