@@ -789,3 +789,71 @@ tests:
               summary: "The topic solo has replication factor 1: it cannot take safe writes while a broker is down"
               action: "`messaging health` says how to give it a spare replica"
               runbook: docs/runbooks/partitions.md#a-topic-cannot-lose-a-broker
+
+  - name: "dashboards: the first burst of a new topic or group counts, but not a series that was there or comes back"
+    interval: 15s
+    input_series:
+      - {series: 'kafka_brokers', values: "1x60"}
+      - {series: 'up{job="kafka", instance="kafka-1"}', values: "1x60"}
+      - {series: 'kafka_topic_partitions{topic="old"}', values: "1x60"}
+      - {series: 'kafka_topic_partitions{topic="new"}', values: "_x39 1x20"}
+      - {series: 'kafka_topic_partition_current_offset{topic="old", partition="0"}', values: "9000+30x60"}
+      - {series: 'kafka_topic_partition_current_offset{topic="old", partition="1"}', values: "9000x4 stale _x33 9000x20"}
+      - {series: 'kafka_topic_partition_current_offset{topic="new", partition="0"}', values: "_x39 600x20"}
+      - {series: 'kafka_topic_partition_oldest_offset{topic="old", partition="0"}', values: "8700x60"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="new", topic="old", partition="0"}', values: "_x39 9000x20"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="back", topic="old", partition="0"}', values: "9000x4 stale _x33 9000x20"}
+      - {series: 'kafka_consumergroup_current_offset{consumergroup="messaging-replay.old", topic="old", partition="0"}', values: "_x39 9000x20"}
+      - {series: 'kafka_consumergroup_lag_sum{consumergroup="messaging-replay.old", topic="old"}', values: "5x60"}
+      - {series: 'kafka_server_topic_bytes_in_total{job="kafka", instance="kafka-1", topic="new"}', values: "_x39 6000x20"}
+    promql_expr_test:
+      - expr: 'avg_over_time(topic:messages_in:rate[60s])'
+        eval_time: 10m40s
+        exp_samples:
+          - {labels: '{topic="old"}', value: 2}
+          - {labels: '{topic="new"}', value: 10}
+      - expr: 'avg_over_time(topic:messages_in:rate[60s])'
+        eval_time: 12m10s
+        exp_samples:
+          - {labels: '{topic="old"}', value: 2}
+          - {labels: '{topic="new"}', value: 0}
+      - expr: 'avg_over_time(topic:messages_in:rate[60s])'
+        eval_time: 40s
+        exp_samples:
+          - {labels: '{topic="old"}', value: 2}
+      - expr: 'avg_over_time(group:messages_consumed:rate[60s])'
+        eval_time: 10m40s
+        exp_samples:
+          - {labels: '{consumergroup="new", topic="old"}', value: 5}
+          - {labels: '{consumergroup="back", topic="old"}', value: 0}
+      - expr: 'topk(10, avg_over_time(topic:bytes_in:rate[60s]))'
+        eval_time: 10m40s
+        exp_samples:
+          - {labels: '{topic="new"}', value: 100}
+      - expr: 'max by (consumergroup, topic) (max_over_time(kafka_consumergroup_lag_sum{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended|setting[.].+)"}[60s]))'
+        eval_time: 10m40s
+        exp_samples: []
+
+  - name: "dashboards: an alert from before a restart of Prometheus is not counted"
+    interval: 15s
+    input_series:
+      - {series: 'ALERTS{alertname="Old", alertstate="firing", severity="warning"}', values: "1x4"}
+      - {series: 'up{job="kafka", instance="kafka-1"}', values: "1x8"}
+      - {series: 'kafka_controller_kafkacontroller_value{name="ActiveControllerCount"}', values: "1x8"}
+    promql_expr_test:
+      - expr: 'count(timestamp(ALERTS{alertstate="firing", severity!="none"}) > time() - 30) or 0 * count(timestamp(ALERTS{alertname="Watchdog"}) > time() - 30)'
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{}', value: 1}
+      - expr: 'count(timestamp(ALERTS{alertstate="firing", severity!="none"}) > time() - 30) or 0 * count(timestamp(ALERTS{alertname="Watchdog"}) > time() - 30)'
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{}', value: 0}
+
+  - name: the lag of a replay's group is not missed once its queue is deleted
+    interval: 1m
+    input_series:
+      - {series: 'kafka_consumergroup_members{consumergroup="messaging-replay.t.dlq"}', values: "0x30"}
+      - {series: 'kafka_consumergroup_lag_sum{consumergroup="messaging-replay.t.dlq", topic="t.dlq"}', values: "0x16 stale"}
+    alert_rule_test:
+      - {eval_time: 25m, alertname: LagUnknown}

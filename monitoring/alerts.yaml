@@ -178,6 +178,40 @@ groups:
       - record: partition:end_offset:sparse
         expr: max by (topic, partition) (kafka_topic_partition_current_offset{topic!~"_.+"})
 
+  # Rates for the dashboards. `rate()` needs two samples, so it misses all that a series has when it first appears:
+  # the first burst of a new topic or group. A series counts as new only if its exporter answered before it appeared.
+  - name: rates
+    interval: 30s
+    rules:
+      - record: topic:messages_in:rate
+        expr: >-
+          sum by (topic) (
+            kafka_topic_partition_current_offset{topic!~"_.+|.+[.]dlq.*|dlq[.].+"}
+            - last_over_time(kafka_topic_partition_current_offset[5m] offset 30s) >= 0
+            or kafka_topic_partition_current_offset{topic!~"_.+|.+[.]dlq.*|dlq[.].+"}
+            unless on (topic) kafka_topic_partitions offset 30s
+            and on () kafka_brokers offset 30s > 0
+          ) / 30
+      - record: group:messages_consumed:rate
+        # Nothing says where a new group began, so it counts from the start of the partition. A group's offsets are
+        # missing while its coordinator moves or loads them. The usual exporter has -1 for no offset.
+        expr: >-
+          sum by (consumergroup, topic) (
+            kafka_consumergroup_current_offset{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended|setting[.].+)"}
+            - (last_over_time(kafka_consumergroup_current_offset[5m] offset 30s) >= 0) >= 0
+            or kafka_consumergroup_current_offset{topic!~"_.+", consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended|setting[.].+)"}
+            - on (topic, partition) group_left () max by (topic, partition) (kafka_topic_partition_oldest_offset) >= 0
+            unless on (consumergroup, topic, partition) last_over_time(kafka_consumergroup_current_offset[1h] offset 30s) >= 0
+            and on () kafka_brokers offset 1m > 0
+          ) / 30
+      - record: topic:bytes_in:rate
+        # A broker makes this counter at its first write to the topic.
+        expr: >-
+          sum by (topic) (
+            kafka_server_topic_bytes_in_total - last_over_time(kafka_server_topic_bytes_in_total[5m] offset 30s) >= 0
+            or kafka_server_topic_bytes_in_total and on (job, instance) up offset 30s == 1
+          ) / 30
+
   # Consumer lag as a time: the age of a group's oldest unread message. It needs only offsets, which every exporter has.
   - name: lag
     interval: 30s
@@ -285,7 +319,7 @@ groups:
           runbook: docs/runbooks/consumers.md#unread-messages-have-expired
       - alert: LagUnknown
         expr: >-
-          kafka_consumergroup_members
+          kafka_consumergroup_members{consumergroup!~"messaging-(replay[.].+|restore|restore[.]ended|setting[.].+)"}
           and on (consumergroup) (kafka_consumergroup_lag_sum offset 15m)
           unless on (consumergroup) kafka_consumergroup_lag_sum
         for: 5m

@@ -81,6 +81,7 @@ def _lines(panel: Mapping[str, Any], source: Prometheus, deadline: Deadline, *, 
     top = max((value for _, points in series for _, value in points), default=0) or 1
     unit = panel["fieldConfig"]["defaults"]["unit"]
     return {
+        "description": panel.get("description", ""),
         "lines": [
             {
                 "name": name,

@@ -2,10 +2,13 @@
 
 import shlex
 from collections.abc import Callable, Iterable, Mapping
+from itertools import groupby
+from operator import itemgetter
 from typing import Any
 
-from messaging.admin import ledger, topics
+from messaging.admin import dead_letters, ledger, topics
 from messaging.admin.cluster import KafkaReader
+from messaging.admin.search import Texts
 from messaging.admin.timed_reads import Deadline
 
 Page = Callable[[Deadline], Mapping[str, Any]]
@@ -34,22 +37,39 @@ def progress(cluster: KafkaReader, queue: str, page: Page, deadline: Deadline) -
     }
 
 
-def commands(queue: str, stack: str, page: Mapping[str, Any]) -> dict[str, list[str]]:
-    """Return the commands for the dead letters of a page, by verb.
+def commands(queue: str, stack: str, page: Mapping[str, Any], texts: Texts | None) -> dict[str, list[str]]:
+    """Return the commands for the dead letters of a page, by verb: one line for each partition.
 
-    They select by offsets: a filter would also match dead letters that arrive later, or are on other pages.
+    They always name offsets: a filter alone would match dead letters that arrive later or are on other pages.
     """
-    runs = _runs(_places(page), has_all=page["searched"] is None)
+    filters = _filters(texts, page) if texts else []
+    runs = _runs(_places(page), has_all=filters is not None)
     name = ["--", queue] if queue.startswith("-") else [queue]
 
-    def command(verb: str, partition: int, offsets: range) -> str:
-        options = ["--partition", str(partition), "--offset", f"{offsets.start}:{offsets.stop}"]
-        options += ["--max", str(len(offsets))] if verb == "show" else []
-        options += ["--stack", stack or "STACK"]
-        words = [*options, *name] if "--" in name else [*name, *options]
-        return shlex.join(["messaging", "dlq", verb, *words])
+    def command(verb: str, partition: int, ranges: list[range]) -> str:
+        spans = [f"{offsets.start}:{offsets.stop}" for offsets in ranges]
+        options = [*(filters or ()), "--stack", stack or "STACK"]
+        options += ["--max", str(max(map(len, ranges)))] if verb == "show" else []
+        before, after = ([], [*options, *name]) if "--" in name else (name, options)
+        head = shlex.join(["messaging", "dlq", verb, *before, "--partition", str(partition), "--offset"])
+        if len(spans) == 1:
+            return f"{head} {spans[0]} {shlex.join(after)}"
+        return f"for range in {' '.join(spans)}; do {head} $range {shlex.join(after)}; done"
 
-    return {verb: [command(verb, *run) for run in runs] for verb in ("show", "replay", "dismiss")}
+    ranges = {partition: [offsets for _, offsets in own] for partition, own in groupby(runs, itemgetter(0))}
+    return {verb: [command(verb, *each) for each in ranges.items()] for verb in ("show", "replay", "dismiss")}
+
+
+def _filters(texts: Texts, page: Mapping[str, Any]) -> list[str] | None:
+    """Return the options that select what the search has found; None if the commands have no such options."""
+    if texts.key or texts.value or texts.header or page["searched"]["problem"]:
+        return None
+    # `--where` does not look at the error's class, and takes a star as a wildcard.
+    errors = (letter["error_message"] or "" for letter in dead_letters.letters(page))
+    if "*" in texts.error or not all(texts.error in error for error in errors):
+        return None
+    where = [f"--where={texts.error}"] if texts.error else []
+    return where + [f"--field={field}" for field in texts.fields]
 
 
 def _places(page: Mapping[str, Any]) -> list[tuple[int, int]]:
@@ -57,7 +77,7 @@ def _places(page: Mapping[str, Any]) -> list[tuple[int, int]]:
 
 
 def _runs(places: Iterable[tuple[int, int]], *, has_all: bool) -> list[tuple[int, range]]:
-    """Join sorted partitions and offsets to ranges. With `has_all`, a gap between them holds no message."""
+    """Join sorted partitions and offsets to ranges. With `has_all`, nothing in a gap gets selected."""
     runs: list[tuple[int, range]] = []
     for partition, offset in places:
         continues = runs and runs[-1][0] == partition and (has_all or runs[-1][1].stop == offset)

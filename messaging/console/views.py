@@ -200,7 +200,7 @@ def dead_letter_queue(cluster: ConsoleCluster, stream: str, error_class: str) ->
         "letters": lambda deadline: dead_letters.letters(read(deadline)),
         "range": lambda deadline: {key: value for key, value in read(deadline).items() if key != "messages"},
         "progress": partial(letters.progress, cluster.kafka, queue, read),
-        "commands": lambda deadline: letters.commands(queue, cluster.stack, read(deadline)),
+        "commands": lambda deadline: letters.commands(queue, cluster.stack, read(deadline), query.texts),
     }
     if query.texts:
         readers["searched"] = lambda deadline: read(deadline)["searched"]

@@ -164,7 +164,24 @@ def test_search_finds_the_errors_text_and_its_commands_select_only_the_matches(c
         kafka.add_record("t.dlq", b"value-%d" % index, headers=[("dlq.error.message", error)])
     page = client.get(f"{QUEUE}?error=route")
     assert shown(page) == [3, 1, 0]
-    assert [words[words.index("--offset") + 1] for words in commands(page, "dismiss")] == ["0:2", "3:4"]
+    assert commands(page, "dismiss") == [
+        shlex.split("messaging dlq dismiss t.dlq --partition 0 --offset 0:4 --where=route --stack 'a $b'")
+    ]
+
+
+@pytest.mark.parametrize("search", ["error=KeyError", "header=KeyError", "error=*"])
+def test_search_that_the_commands_lack_gives_one_loop_over_its_offsets(client, kafka, search):
+    for error in (b"KeyError", b"KeyError", b"OSError", b"KeyError"):
+        message = b"a * b" if error == b"KeyError" else b"c"
+        kafka.add_record("t.dlq", b"v", headers=[("dlq.error.class", error), ("dlq.error.message", message)])
+    text = html.unescape(client.get(f"{QUEUE}?{search}").text)
+
+    assert re.findall("for range.* dismiss .*", text) == [
+        (
+            "for range in 0:2 3:4; do messaging dlq dismiss t.dlq --partition 0 --offset $range "
+            "--stack 'a $b'; done"
+        )
+    ]
 
 
 def test_queue_marks_replayed_and_dismissed_letters_and_counts_those_that_wait(client, kafka, ledgers):

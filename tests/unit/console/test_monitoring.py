@@ -3,6 +3,7 @@
 import re
 
 import pytest
+import yaml
 
 from messaging.admin.prometheus import Prometheus
 from messaging.console import boards
@@ -137,3 +138,22 @@ def test_an_alert_links_to_its_runbook_only_by_http(client, prometheus, url, is_
     prometheus([WATCHDOG, alert("is down", annotations={"runbook_url": url})])
 
     assert (f'href="{url}"' in client.get(PAGE).text) == is_linked
+
+
+def test_a_graph_says_what_it_counts(client, prometheus):
+    prometheus([WATCHDOG], lines=[series("1")])
+    assert "from when Prometheus first saw" in client.get(f"{PAGE}?board=streams").text
+
+
+def test_the_queries_that_promtool_tests_are_those_of_the_dashboards(prometheus):
+    tests = yaml.safe_load((ROOT / "monitoring" / "alerts.test.yaml").read_text())["tests"]
+    tested = {
+        case["expr"]
+        for test in tests
+        if test["name"].startswith("dashboards:")
+        for case in test["promql_expr_test"]
+    }
+    panels = [panel for board in boards.load().values() for panel in board["panels"]]
+
+    assert tested
+    assert tested <= {boards.with_step(panel["targets"][0]["expr"], 30) for panel in panels}
