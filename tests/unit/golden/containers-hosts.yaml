@@ -1931,7 +1931,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
   KAFKA_CLUSTERS_0_STACK: dev
   MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
-  built-from: cadaa7a802d936ed
+  built-from: 27f2d159780501bd
   command: ''
   image: i/ui:1
   ports: ''
@@ -1951,7 +1951,7 @@ node-exporter-c:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 0ce1fadb7b69c5f4
+  built-from: 82ff3f97ae06b525
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=https://10.0.0.1:9190 --web.user-assets=/etc/prometheus/manual --web.listen-address=:9090 --web.config.file=/etc/kafka/secrets/services-web.yaml
   image: i/monitoring:1
   ports: ''

@@ -1846,7 +1846,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus-proxy:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
   KAFKA_CLUSTERS_0_STACK: dev
-  built-from: '9599587815188683'
+  built-from: f5f89ffd189cb65d
   command: ''
   image: i/ui:1
   ports: 8080:8080
@@ -1856,7 +1856,7 @@ node-exporter:
   image: i/monitoring:1
   ports: ''
 prometheus:
-  built-from: 78edbfa9608436bd
+  built-from: 7a0555bb67511d10
   command: --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/prometheus --storage.tsdb.retention.time=1296000s --storage.tsdb.retention.size=2048MB --web.external-url=http://localhost:9090 --web.user-assets=/etc/prometheus/manual --web.listen-address=:6666
   image: i/monitoring:1
   ports: ''
