@@ -8,7 +8,7 @@ from zipfile import ZipFile
 import pytest
 
 from tests.fakes import registry as fake_registry
-from tests.support import harness, package
+from tests.support import guide, harness, package
 
 NAME = "iot-platform-messaging-client"
 PROGRAM = """
@@ -52,10 +52,10 @@ def test_an_application_gets_few_packages_and_sends_a_message(wheel, tmp_path, r
     assert python(environment, "-c", PROGRAM, registry.url) == "0"
     assert python(environment, "-c", TYPED) == "True"
 
-    (environment / "schemas").symlink_to(harness.ROOT / "schemas")
-    manual = (harness.ROOT / "docs" / "clients.md").read_text().partition("## Testing handlers")[2]
-    source, test = re.search(r"(?s)```python\n(.+?def (test_\w+).+?)```", manual).groups()
-    python(environment, "-c", f"{source}\n{test}()")
+    folder = guide.application(tmp_path)
+    test = re.search(r"def (test_\w+)", (folder / "test_service.py").read_text())[1]
+    program = f"import test_service; test_service.{test}()"
+    subprocess.run([environment / "bin" / "python", "-c", program], cwd=folder, check=True)
 
 
 def test_client_and_platform_packages_install_together_and_share_no_file(wheel, tmp_path):

@@ -1,4 +1,4 @@
-"""Other libraries read a compressed topic by the steps of docs/clients.md, or of `client-config`."""
+"""Other libraries read a compressed topic by the steps of the clients' reference, or of `client-config`."""
 
 import json
 import re
@@ -10,7 +10,7 @@ import pytest
 
 from tests.support import applications, harness
 
-GUIDE = (harness.ROOT / "docs" / "clients.md").read_text().partition("\n## Other libraries\n")[2]
+GUIDE = (harness.ROOT / "docs/reference/clients.md").read_text().partition("\n### Other libraries\n")[2]
 TROUBLESHOOTING = (harness.ROOT / "docs" / "troubleshooting.md").read_text()
 _KAFKA_PYTHON = """
 import sys, kafka

@@ -338,8 +338,8 @@ def test_a_table_neither_skips_a_damaged_batch_nor_answers_without_it(stream, op
 
 
 def recipe(language, heading, streams, folder):
-    """Starts a program of the guide as it is printed, with the test's streams."""
-    guide = (harness.ROOT / "docs" / "clients.md").read_text().partition(f"# {heading}\n")[2]
+    """Starts a program of the reference as it is printed, with the test's streams."""
+    guide = (harness.ROOT / "docs/reference/clients.md").read_text().partition(f"# {heading}\n")[2]
     program = re.search(rf"(?s)```{language}\n(.+?)```", guide)[1]
     for name, stream in streams.items():
         program = program.replace(f'"{name}"', f'"{stream.name}"')
@@ -375,16 +375,6 @@ def run_recipe(language, heading, streams, folder, readings):
         finally:
             running.kill()
     return (folder / "output").read_text().splitlines()
-
-
-@pytest.mark.parametrize("language", ["python", "js"])
-def test_the_guides_lookup_compares_readings_with_their_limit(stream, tmp_path, language):
-    build_node_client()
-    stream.write("s1", 8)
-    with course.Stream(stream.brokers, stream.url) as readings:
-        streams = {"sensor-data": readings, "limits": stream}
-
-        assert run_recipe(language, "A lookup", streams, tmp_path, [(1, 5), (2, 9)]) == ["too warm: s1"]
 
 
 @pytest.mark.parametrize("language", ["python", "js"])
