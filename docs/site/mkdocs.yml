@@ -123,5 +123,6 @@ nav:
   - Internals:
       - Architecture: docs/internals/architecture.md
       - Decisions: docs/internals/decisions.md
+      - Inside the clients: docs/internals/clients.md
       - Performance: docs/internals/performance.md
       - Contributing: docs/internals/contributing.md

@@ -8,7 +8,7 @@ from zipfile import ZipFile
 import pytest
 
 from tests.fakes import registry as fake_registry
-from tests.support import guide, harness, package
+from tests.support import guide, package
 
 NAME = "iot-platform-messaging-client"
 PROGRAM = """

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.support import examples, harness
+from tests.support import examples, guide, harness
 from tests.support.course import build_node_client
 
 
@@ -49,8 +49,21 @@ def test_node_tests_pass_in_a_copy_of_the_postgres_example(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@harness.needs("node", "npm")
+def test_the_guides_unit_test_passes_in_node(tmp_path):
+    build_node_client()
+    folder = guide.application(tmp_path)
+
+    done = subprocess.run(
+        ["node", "--test", "service.test.ts"], cwd=folder, capture_output=True, text=True, check=False
+    )
+
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_the_integration_test_names_the_platforms_public_images():
     pins = yaml.safe_load((harness.ROOT / "images/registry.yaml").read_text())
     fixture = (harness.ROOT / "examples/testcontainers/conftest.py").read_text()
 
     assert re.findall(r'_IMAGE", "(.+)"', fixture) == [pins["kafka"], pins["schemaRegistry"]]
+    assert re.findall(r"\$\(image \w+ (.+?)\)", guide.GUIDE) == [pins["kafka"], pins["schemaRegistry"]]

@@ -29,9 +29,12 @@ def application(parent):
     (checkout / "schemas" / "streams.yaml").write_text("streams:\n")
     shutil.copy(harness.ROOT / "Pulumi.yaml", checkout)
     save_programs(folder)
+    (folder / "package.json").write_text('{"type": "module"}')
+    (folder / "node_modules").mkdir()
+    (folder / "node_modules" / "iot-platform-messaging").symlink_to(harness.ROOT / "clients" / "node")
     tutorial = (harness.ROOT / "docs" / "tutorial.md").read_text()
     commands = [*re.findall(_SCHEMA_FILE, tutorial + GUIDE), "messaging schema record"]
     commands += re.findall(r"(?m)^messaging generate .+", GUIDE)
-    script = "\n".join([f'PATH={harness.BIN}:$PATH', *commands])
+    script = "\n".join([f"PATH={harness.BIN}:$PATH", *commands])
     subprocess.run(["sh", "-ec", script], cwd=checkout, check=True)
     return folder

@@ -1,4 +1,4 @@
-"""A fresh clone: the first screen of README.md, the tutorial, and the report for a pull request."""
+"""A fresh clone: the README's first screen, the tutorial, the clients' guide, and a pull request's report."""
 
 import json
 import re
@@ -7,11 +7,12 @@ import subprocess
 import sys
 import uuid
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
 from messaging.docker import engine_ping
-from tests.support import harness, manual
+from tests.support import examples, guide, harness, manual
 
 pytestmark = harness.needs("git", "make")
 LOOPS = ("make test",)
@@ -87,13 +88,36 @@ def test_the_tutorials_commands_print_what_it_shows_and_leave_nothing(clone, fir
         "SCHEMA_REGISTRY_URL": f"http://localhost:{clone.port(8081)}",
     }
     learner = replace(clone, environment=clone.environment | addresses)
-    for commands, shown in steps((clone.root / "docs" / "tutorial.md").read_text()):
+    *lessons, (clean_up, _) = steps((clone.root / "docs" / "tutorial.md").read_text())
+    for commands, shown in lessons:
         if commands.strip() not in first_screen:
             run = learner.shell(commands)
             assert manual.missing_lines(shown, run) == [], run.text
+    follow_the_guide(learner)
+    learner.shell(clean_up)
+    learner.shell(re.search(r"`(rm -r .+?)`", guide.GUIDE)[1])
 
     assert clone.shell("git status --porcelain").out == ""
     assert clone.remains() == []
+
+
+def follow_the_guide(learner):
+    """Runs the guide's commands in the platform's shell, beside its service in Python."""
+    folder = learner.root.parent / "doors"
+    guide.save_programs(folder)
+    for commands, _ in steps(guide.section("Add its streams") + guide.section("Generate typed handles")):
+        learner.shell(f"set -e\n{commands}")
+
+    def prints(commands, shown):
+        return not manual.missing_lines(shown, learner.shell(commands, check=False))
+
+    with examples.running([sys.executable, "service.py"], folder, learner.variables()):
+        for heading in ("Let a device publish", "See and replay dead letters"):
+            for commands, shown in steps(guide.section(heading)):
+                if shown:  # these blocks only read, and the guide says to repeat them
+                    harness.wait_for(partial(prints, commands, shown), f"the output of {commands}")
+                else:
+                    learner.shell(f"set -e\n{commands}")
 
 
 def test_a_production_preview_runs_the_policies_without_docker_and_shows_no_secret(tmp_path):
