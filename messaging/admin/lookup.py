@@ -112,6 +112,16 @@ def watermarks(cluster: KafkaReader, wanted: Sequence[PartitionId]) -> dict[Part
     return marks
 
 
+def readable(cluster: KafkaReader, wanted: Sequence[PartitionId]) -> dict[PartitionId, Watermarks]:
+    """Like `watermarks`, but only up to an open transaction: consumers get nothing from its start on."""
+    marks = watermarks(cluster, wanted)
+    ends = cluster.stable_ends(wanted, deadline())
+    require_all_partitions(partition for partition in wanted if partition not in ends)
+    if held := [f"{key[0]}-{key[1]}" for key, mark in marks.items() if ends[key] < mark.high]:
+        log.info("newer messages wait behind an open transaction in %s", short_list(held))
+    return {partition: mark.before(ends[partition]) for partition, mark in marks.items()}
+
+
 def require_all_partitions(silent: Iterable[PartitionId]) -> None:
     """Raise an error if there are partitions that did not answer: a result without them would be wrong."""
     if names := [f"{name}-{number}" for name, number in sorted(set(silent))]:

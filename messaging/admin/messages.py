@@ -106,7 +106,7 @@ def read(
     # The mode `offset` only says where a list begins: earlier pages lead out of it.
     is_open = query.mode == "offset" and not query.texts
     asked = _range(cluster, log_marks, replace(query, offset=None) if is_open else query, deadline)
-    whole = {key: _before(mark, stable[key]) for key, mark in asked.items()}
+    whole = {key: mark.before(stable[key]) for key, mark in asked.items()}
     share = max(1, min(query.limit, MAX_MESSAGES // max(1, len(whole))))
     max_text = min(MAX_TEXT, MAX_PAGE_TEXT // (share * max(1, len(whole))))
     is_newest = query.mode == "newest"
@@ -170,10 +170,6 @@ def read(
         if any(later[key].offset < whole[key].high for key in whole)
         else None,
     }
-
-
-def _before(mark: Watermarks, end: int) -> Watermarks:
-    return Watermarks(low=min(mark.low, end), high=min(mark.high, end))
 
 
 def _by_partition(

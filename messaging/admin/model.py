@@ -33,6 +33,10 @@ class Watermarks:
         """Number of records; an estimate that is too high after compaction or transactions."""
         return max(0, self.high - self.low)
 
+    def before(self, end: int) -> "Watermarks":
+        """The part of the range before an offset."""
+        return Watermarks(low=min(self.low, end), high=min(self.high, end))
+
 
 @dataclass(slots=True)
 class Record:

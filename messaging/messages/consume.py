@@ -43,7 +43,7 @@ def read(
     def between(begin: Offsets, end: Offsets) -> Iterator[dict[str, Any]]:
         return matching(scan(cluster.client, begin, end, before_waiting=before_waiting, keys=keys))
 
-    marks = lookup.watermarks(cluster, partitions)
+    marks = lookup.readable(cluster, partitions)
     begin, end = (lookup.offsets(cluster, marks, position) for position in parse_range(offset))
     if group:
         committed = lookup.group(cluster, group).committed

@@ -37,7 +37,7 @@ def read_latest(
     It reads all partitions, because a key may have moved to another one.
     """
     topic = partitions[0][0]
-    marks = lookup.watermarks(cluster, lookup.partitions(cluster, topic, ""))
+    marks = lookup.readable(cluster, lookup.partitions(cluster, topic, ""))
     begin, end = (lookup.offsets(cluster, marks, position) for position in parse_range(""))
     newest = _newest(scan(cluster.client, begin, end), _Keys(topic, codec), note)
     wanted = {number for _, number in partitions}

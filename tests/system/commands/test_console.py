@@ -114,6 +114,8 @@ def test_the_newest_messages_are_shown_also_large_ones_and_those_of_transactions
         assert producer.flush(30) == 0
         assert _offsets(f"{page}?limit=1") == {6: "text"}
         assert _read(f"{page}?limit=1")["held"] == {"0": 8}
+        tail = made.command("messaging", "topic", "consume", topic, "--tail", "1", "-o", "name")
+        assert (tail.out.split(), "open transaction" in tail.err) == (["0:6"], True)
         producer.abort_transaction(60)
         harness.wait_for(lambda: not _read(f"{page}?limit=1")["held"], "the end of the transaction")
         assert _offsets(f"{page}?limit=1") == {6: "text"}
