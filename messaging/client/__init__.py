@@ -1,6 +1,7 @@
 """A producer and a consumer for applications. Both handle bad messages and unavailable brokers."""
 
 from messaging.client.consumer import Consumer
+from messaging.client.delivery import Delivery
 from messaging.client.errors import (
     BrokenTable,
     InvalidMessage,
@@ -22,6 +23,7 @@ from messaging.registry.client import RegistryError
 __all__ = [
     "BrokenTable",
     "Consumer",
+    "Delivery",
     "Event",
     "Health",
     "InvalidMessage",

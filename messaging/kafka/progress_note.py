@@ -1,6 +1,6 @@
 """What a consumer with `concurrency` has finished beyond its committed offset, as a commit's metadata. Pure.
 
-docs/reference/clients.md defines the format, which both clients read and write. It names keys, not only
+docs/internals/clients.md defines the format, which both clients read and write. It names keys, not only
 offsets, because compaction can remove a key's first unfinished message.
 """
 

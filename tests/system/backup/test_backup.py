@@ -177,7 +177,7 @@ def test_a_batch_whose_answer_was_lost_is_written_once(cluster, topic, monkeypat
 
     monkeypatch.setattr(NodeConnection, "ask", loses_the_first)
     builder = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, batch_size=1024)
-    builder.append(0, 1, b"k", b"v", [])
+    builder.append(0, time.time_ns() // 1_000_000, b"k", b"v", [])
     with closing(LogWriter(cluster)) as log:
         producer = log.new_producer()
         for sequence in range(2):

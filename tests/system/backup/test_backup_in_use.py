@@ -98,8 +98,7 @@ def test_a_backup_that_is_throttled_by_a_quota_is_complete(kafka, monkeypatch):
         )
         file = kafka.back_up(topic)
     finally:
-        removal = [([*entity.items()], [("consumer_byte_rate", 0.0, True)])]
-        quotas._ask(kafka.cluster, "AlterClientQuotas", entries=removal, validate_only=False)
+        quotas.write(kafka.cluster, [{"entity": entity, "limits": {"consumer_byte_rate": None}}])
 
     assert values_in(file) == (written, [])
     assert any(throttled)
