@@ -191,7 +191,7 @@ class SchemaRegistryArgs(TypedDict, total=False):
     url: Input[str] | None
     """Another registry for the schemas: Confluent's, Karapace's or Apicurio's."""
     user: str | None
-    """The user who logs in there."""
+    """The user who logs in at `mqtt.url`."""
     login: Literal["oauth"] | None
     """Send it a bearer token of the OAuth client `kafka.user`."""
     scope: str | None
@@ -214,7 +214,7 @@ class UiArgs(TypedDict, total=False):
     memory: str | None
     """Memory limit of its container."""
     other_names: Sequence[str] | None
-    """Further names under which the web UI answers."""
+    """Further names under which the web pages and the registry answer."""
 
 
 MonitoringReceiversArgs = TypedDict("MonitoringReceiversArgs", {
@@ -314,7 +314,7 @@ class MqttArgs(TypedDict, total=False):
     user: str | None
     """The user who logs in there."""
     authority: str | Path | None
-    """The CA certificate of that broker."""
+    """The CA certificate of the broker at `mqtt.url`."""
     certificate: str | Path | None
     """The bridge's client certificate."""
 

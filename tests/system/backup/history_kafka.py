@@ -249,13 +249,12 @@ class Kafka:
     @contextmanager
     def throttled(self, rate):
         """Limits the bytes a second that the commands fetch."""
-        entity = [("client-id", CLIENT_ID)]
-        quotas.write(self._cluster, [{"entity": dict(entity), "limits": {"consumer_byte_rate": float(rate)}}])
+        entity = {"client-id": CLIENT_ID}
+        quotas.write(self._cluster, [{"entity": entity, "limits": {"consumer_byte_rate": float(rate)}}])
         try:
             yield
         finally:
-            removal = [(entity, [("consumer_byte_rate", 0.0, True)])]
-            quotas._ask(self._cluster, "AlterClientQuotas", entries=removal, validate_only=False)
+            quotas.write(self._cluster, [{"entity": entity, "limits": {"consumer_byte_rate": None}}])
 
     @contextmanager
     def _setting(self, resource, name, value, afterwards):
