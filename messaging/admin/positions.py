@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from messaging.admin import formats
 from messaging.admin.model import Watermarks
-from messaging.errors import MessagingError
+from messaging.errors import CommandError, MessagingError
 from messaging.texts import spellings
 
 GRAMMAR = "start, end, 42, +5, -5, @2026-01-31T12:00 (UTC), @-1h"
@@ -71,6 +71,13 @@ def position(text: str) -> Position:
 
 def parse_range(text: str) -> tuple[Position, Position]:
     """Parses a range; without an end, it goes to the end of the partition."""
+    begin, end = _split_range(text)
+    if begin.base == end.base and begin.number > end.number:
+        raise CommandError(f"--offset {text} ends before it begins: give FROM:TO, the earlier one first")
+    return begin, end
+
+
+def _split_range(text: str) -> tuple[Position, Position]:
     first = clock.start(2) if (clock := _CLOCK.match(text)) else 0
     for colon in (len(text), *(index for index, char in enumerate(text) if char == ":" and index >= first)):
         with suppress(PositionError):  # times contain colons, too

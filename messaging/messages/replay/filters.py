@@ -6,8 +6,8 @@ from functools import cached_property
 from typing import Any
 
 from messaging.admin.matching import Field, Match, has_any, text_of
+from messaging.admin.positions import parse_range
 from messaging.errors import CommandError
-from messaging.messages.replay import queues
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -30,7 +30,7 @@ class Filter:
         texts = {"--exact-key": self.exact_keys, "--key": self.keys, "--where": self.errors}
         if empty := [option for option, given in texts.items() if "" in given]:
             raise CommandError(f"{' and '.join(empty)} is empty: give a text, or leave it out to select all")
-        queues.refuse_backward(self.offset)
+        parse_range(self.offset)  # refuses a wrong one before anything is read
 
     @cached_property
     def parts(self) -> set[str]:

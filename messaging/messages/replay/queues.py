@@ -97,15 +97,6 @@ def with_done(
     return marked
 
 
-def refuse_backward(offset: str) -> None:
-    """Refuse a range that ends before it begins."""
-    begin, end = parse_range(offset)
-    if begin.base == end.base and begin.number > end.number:
-        raise CommandError(
-            f"--offset {offset} ends before it begins: give FROM:TO, the earlier position first"
-        )
-
-
 def ranges(
     cluster: KafkaReader, queue: TopicMetadata, offset: str, partitions: str
 ) -> dict[PartitionId, range]:

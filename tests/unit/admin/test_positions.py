@@ -15,6 +15,7 @@ from messaging.admin.positions import (
     parse_range,
     position,
 )
+from messaging.errors import MessagingError
 
 MARKS = Watermarks(low=100, high=200)
 
@@ -59,6 +60,12 @@ def test_a_time_is_the_first_record_from_then_on_or_the_end():
 )
 def test_range_is_split_at_the_colon_that_is_not_part_of_a_time(text, found):
     assert parse_range(text) == found
+
+
+@pytest.mark.parametrize("text", ["9:3", "-3:-9", "@-1m:@-1h"])
+def test_range_that_ends_before_it_begins_is_refused(text):
+    with pytest.raises(MessagingError, match="ends before"):
+        parse_range(text)
 
 
 def test_relative_time_is_counted_from_now():
