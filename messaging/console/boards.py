@@ -85,7 +85,8 @@ def _lines(panel: Mapping[str, Any], source: Prometheus, deadline: Deadline, *, 
         "lines": [
             {
                 "name": name,
-                "last": format_value(points[-1][1], unit) if points else "",
+                # a line that has ended has no present value
+                "last": format_value(points[-1][1], unit) if points and end - points[-1][0] < step else "",
                 **_paths(points, start, end, step, top),
             }
             for name, points in series[:_MOST_LINES]

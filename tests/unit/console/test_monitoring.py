@@ -1,6 +1,7 @@
 """The console's alerts and dashboards, from a fake Prometheus."""
 
 import re
+from types import SimpleNamespace
 
 import pytest
 import yaml
@@ -111,6 +112,18 @@ def test_numbers_are_written_in_their_unit(value, unit, text):
 def test_a_line_has_a_gap_where_there_was_no_value_and_a_dot_for_a_single_point():
     paths = boards._paths([(0, 1), (30, 2), (120, 2)], 0, 120, 30, 2)
     assert paths == {"path": "M0.0 90.0L150.0 0.0M600.0 0.0", "dots": "M600.0 0.0h0"}
+
+
+@pytest.mark.parametrize(("age", "last"), [(0, "6"), (360, "")])
+def test_a_legend_has_a_value_only_while_its_line_goes_on(age, last):
+    def since(_query, _start, end, *_):
+        return [{"metric": {}, "values": [[end - age, "6"]]}]
+
+    panel = {"targets": [{"expr": "up"}], "fieldConfig": {"defaults": {"unit": "short"}}}
+
+    (line,) = boards._lines(panel, SimpleNamespace(since=since), None, hours=1)["lines"]
+
+    assert line["last"] == last
 
 
 @pytest.mark.parametrize("hours", [1, 24, 168])

@@ -1931,7 +1931,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
   KAFKA_CLUSTERS_0_STACK: dev
   MESSAGING_LOGIN_FILE: /etc/kafka/secrets/services-login
-  built-from: 27f2d159780501bd
+  built-from: b09f1c641b4ffd97
   command: ''
   image: i/ui:1
   ports: ''

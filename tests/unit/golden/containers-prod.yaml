@@ -1846,7 +1846,7 @@ kafka-ui:
   KAFKA_CLUSTERS_0_PROMETHEUS: http://prometheus-proxy:9090
   KAFKA_CLUSTERS_0_SCHEMAREGISTRY: http://kafka-lb:8081
   KAFKA_CLUSTERS_0_STACK: dev
-  built-from: f5f89ffd189cb65d
+  built-from: 383a64388e3a8b5d
   command: ''
   image: i/ui:1
   ports: 8080:8080
