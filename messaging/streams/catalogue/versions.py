@@ -38,7 +38,10 @@ class VersionReader(SchemaReader):
             return
         for name in recorded_subjects:
             if name not in owners:
-                advice = self._unless_lost("remove it, or add its stream")
+                advice = self._unless_lost(
+                    "add its stream, or list the stream under `deleted` to delete its messages. If no stack "
+                    "has that stream, remove this folder"
+                )
                 problem = f"holds versions of a subject that no stream has. {advice}"
                 self.faults.add((schema_history.folder_of(name), 1, problem))
 

@@ -119,7 +119,7 @@ def test_a_history_without_a_stream_passes_with_its_stream_or_once_it_is_removed
     both = stream(kind) | stream(kind, "gates")
     record(folder, "FULL", both)
 
-    (history,) = re.findall(r"(\S+):1: .*Remove it, or add its stream", refused(folder, "FULL", stream(kind)))
+    (history,) = re.findall(r"(\S+):1: .*remove this folder", refused(folder, "FULL", stream(kind)))
 
     assert not record(folder, "FULL", both)
     shutil.rmtree(folder.parent / history)
