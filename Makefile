@@ -54,6 +54,8 @@ help: ## this list
 
 up: tools ## from a fresh machine to a running platform (STACK=dev)
 	@$(ON_STACK) up --yes --suppress-outputs --suppress-progress
+	@if $(BIN)/messaging start --dry-run --stack $(STACK) 2>/dev/null | grep '^would start' >/dev/null; then \
+		echo "error: the stack is up to date, but has stopped containers: $(BIN)/messaging start --stack $(STACK)" >&2; exit 1; fi
 	@$(BIN)/messaging endpoints --stack $(STACK)
 
 preview: tools ## what `make up` would change

@@ -3,15 +3,15 @@
 import re
 
 _STEP = re.compile(
-    r" [ +~<=>-]{2} (?P<type>[\w-]+:[\w/]+:\w+) \S+ +"
+    r" [ +~<=>-]{2} (?P<type>[\w-]+:[\w/]+:\w+) (?P<name>\S+) +"
     r"(?P<action>(creat|updat|delet|replac|refresh|read|runn)(e|ed|ing)?( replacement| original)?\b)?"
     r" ?(\([\d.]+s\))? ?(\[diff: [^\]]*\])?;? ?(?P<remark>.*)"
 )
-_CONTAINER = "docker:index:Container"
+_NAMED_WHEN_NEW = ("docker:index:Container", "kafka:index:Topic")
 
 
 def is_shown(line: str) -> bool:
-    """Whether a person needs this line: a started container, a change, a status, or anything unknown."""
+    """Whether a person needs this line: a new container or topic, a change, a status, or anything unknown."""
     return bool(line.strip()) and not _is_routine(line.rstrip("\n"))
 
 
@@ -22,5 +22,5 @@ def _is_routine(line: str) -> bool:
     if remark := step["remark"].strip():
         return remark.startswith(("warning:", "error:"))  # Pulumi repeats these in full, under "Diagnostics"
     if step["action"] == "created":
-        return step["type"] != _CONTAINER
+        return step["type"] not in _NAMED_WHEN_NEW or ".dlq" in step["name"]
     return step["action"] not in ("updated", "replaced", "deleted")

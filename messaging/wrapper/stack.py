@@ -19,6 +19,7 @@ from messaging.wrapper import closed_pipes, progress
 _PULUMI = str(Path(sys.executable).with_name("pulumi"))
 _PASSPHRASE = "PULUMI_CONFIG_PASSPHRASE"  # noqa: S105 - a variable's name
 _WANTS_PASSPHRASE = "passphrase must be set"  # noqa: S105 - Pulumi's message
+_INTERRUPTED = b"\ninterrupted: when Pulumi has ended, run `make up` again to finish the update\n"
 
 
 def main(stack: str, *words: str) -> None:
@@ -54,7 +55,7 @@ def _run_logged(command: Sequence[str], path: Path) -> int:
         path.open("w", buffering=1) as log,
         subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as pulumi,
     ):
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the terminal sends it to Pulumi, too
+        signal.signal(signal.SIGINT, lambda *_: os.write(2, _INTERRUPTED))  # Pulumi gets it, too
         signal.signal(signal.SIGTERM, lambda *_: pulumi.terminate())
         for line in pulumi.stdout or ():
             log.write(line)

@@ -77,8 +77,18 @@ def test_the_readmes_first_commands_bring_up_a_platform(clone, first_screen):
     assert manual.missing_lines(shown, read) == [], read.text
     progress = first_screen["make up"].out.partition("build/up-dev.log")[2]
     assert "kafka-1-container created" in progress
-    assert len(progress.splitlines()) < 40 < (clone.root / "build/up-dev.log").read_text().count("-topic")
+    assert len(progress.splitlines()) < 50 < (clone.root / "build/up-dev.log").read_text().count("-topic")
     assert clone.shell("git status --porcelain").out == ""
+
+
+def test_make_up_fails_on_a_stopped_platform_and_names_the_command_that_starts_it(clone, first_screen):
+    clone.shell(".venv/bin/messaging stop --yes")
+
+    again = clone.shell("make up", check=False)
+
+    assert again.code != 0
+    clone.shell(re.search(r"\.venv/bin/messaging start.*", again.err)[0])
+    harness.wait_for(lambda: clone.shell(".venv/bin/messaging health"), "a healthy platform", 120, pause=1)
 
 
 def test_the_tutorials_commands_print_what_it_shows_and_leave_nothing(clone, first_screen):

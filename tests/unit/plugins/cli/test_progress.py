@@ -10,6 +10,7 @@ from messaging.wrapper.progress import is_shown
     [
         " +  docker:index:Container kafka-1-container created (1s) ",
         " +- docker:index:Container kafka-1-container replaced (0.00s) [diff: ~envs,image]",
+        " +  kafka:index:Topic orders-topic created (1s) ",
         " ~  kafka:index:Topic orders-topic updated (1s) [diff: ~config]",
         " -  kafka:index:Topic orders-topic deleted (0.15s) ",
         " +  kafka:index:Topic orders-topic **creating failed** error: no broker",
@@ -34,6 +35,7 @@ def test_progress_changes_diagnostics_and_unknown_lines_are_shown(line):
         " +  docker:index:Container kafka-1-container create ",
         " +  docker:index:Container kafka-1-container creating (0s) ",
         " +  pulumi-python:dynamic/messaging:Subject orders-value-subject created (1s) ",
+        " +  kafka:index:Topic orders.dlq.poison-topic created (1s) ",
         " ++ docker:index:Container kafka-1-container creating replacement (0s) [diff: ~envs]",
         " -- docker:index:Container kafka-1-container deleted original (1s) ",
         " +  pulumi:pulumi:Stack messaging-dev create warning: alerts have no receiver",
