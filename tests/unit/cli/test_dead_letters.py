@@ -34,6 +34,7 @@ def dlq(monkeypatch):
 
     connection = MagicMock()
     connection.__iter__.return_value = [connection.platform, connection.cluster]
+    connection.cluster.stable_ends.return_value = {PARTITION: 10}
     monkeypatch.setattr(context, "connect", lambda _: connection)
     monkeypatch.setattr(dead_letters, "decoder", lambda _: nullcontext())
     monkeypatch.setattr(queues, "find", lambda *_: [queue])
