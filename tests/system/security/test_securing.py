@@ -178,6 +178,7 @@ def test_web_pages_and_the_registry_require_a_login(production):
 def test_the_consoles_links_styles_and_redirects_stay_behind_the_load_balancer(production):
     if site_images.page_is_kafka_ui():
         return
+    login(production, "sensor-gateway")  # writes ca.pem
     password = production.pulumi("stack", "output", "operatorPassword", "--show-secrets").out.strip()
     front = production.outputs()["uiUrl"]
     overview = f"{front}/clusters/{production.name('iot-platform-prod')}"
